@@ -191,7 +191,7 @@ impl Lab {
     }
 
     fn get(&self, key: &str) -> Option<u32> {
-        self.registry.dword(&path(key), "v").expect("a number")
+        self.registry.get(&path(key), "v").map(|value| value.as_dword().expect("a number"))
     }
 
     /// The disk ends its oldest operation.
@@ -286,7 +286,7 @@ impl Lab {
         let bytes = self.files.get(file)?;
         let mut other = Registry::with_hives();
         other.restore(&path(KEY), bytes, &Restore::by(ME)).expect("a whole file");
-        other.dword(&path(KEY), value).expect("a number")
+        other.get(&path(KEY), value).map(|value| value.as_dword().expect("a number"))
     }
 }
 
@@ -486,7 +486,12 @@ fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
             (Tear::Whole, save, save),
         ] {
             let (_, other) = cut_at(&ClusterProfile::nt40(6), save, tear);
-            let value = |name| other.registry.dword(&path(KEY), name).expect("a number");
+            let value = |name| {
+                other
+                    .registry
+                    .get(&path(KEY), name)
+                    .map(|value| value.as_dword().expect("a number"))
+            };
             assert_eq!([value("a"), value("p")], [Some(a), Some(p)], "save {save}, {tear:?}");
             assert_eq!(other.events, [0; 0], "save {save}, {tear:?}");
         }
@@ -547,7 +552,9 @@ fn two_resources_with_one_key_take_what_is_the_others() {
     lab.load();
     lab.online_of(S);
     lab.rest();
-    let mine = |lab: &Lab| lab.registry.dword(&path(KEY), "mine").expect("a number");
+    let mine = |lab: &Lab| {
+        lab.registry.get(&path(KEY), "mine").map(|value| value.as_dword().expect("a number"))
+    };
     assert_eq!((lab.get(KEY), mine(&lab)), (Some(100), None), "it is overwritten");
     assert_eq!(lab.saved_value(1), Some(2), "but not yet in the file of the first");
     lab.set(KEY, 101);

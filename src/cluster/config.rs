@@ -282,15 +282,6 @@ impl ClusterConfig {
         }
     }
 
-    /// The shared disk that a path such as `F:\data` is on, and what comes after the colon.
-    pub fn disk_of_path<'a>(&self, path: &'a str) -> Option<(DiskId, &'a str)> {
-        let (letter, rest) = path.split_once(':')?;
-        let has_letter =
-            |disk: &DiskConfig| letter.eq_ignore_ascii_case(disk.letter.encode_utf8(&mut [0; 4]));
-        let place = self.disks.iter().position(has_letter)?;
-        Some((DiskId(place as u16), rest))
-    }
-
     /// A node by its number.
     pub fn node(&self, id: NodeId) -> Option<&NodeConfig> {
         self.nodes.get((id.0 as usize).checked_sub(1)?)

@@ -54,7 +54,7 @@ pub use io::{
 };
 pub use node::{CLUSDB, ClusterNode, PORT};
 pub use profile::{BadLog, ClusterProfile, ClusterVersion, Planted, Survival};
-pub use resource::{GroupState, ResourceState};
+pub use resource::ResourceState;
 pub use update::{
     DbChange, DbData, OwnerChange, Update, UpdateError, decode_changes, encode_changes,
 };

@@ -1,4 +1,4 @@
-//! The states of a resource and of a group (ClusAPI CLUSTER_RESOURCE_STATE, CLUSTER_GROUP_STATE).
+//! The states of a resource (ClusAPI CLUSTER_RESOURCE_STATE).
 
 /// The state of a resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -14,19 +14,4 @@ pub enum ResourceState {
     OfflinePending,
     /// It failed, and is not tried again by itself for now.
     Failed,
-}
-
-/// The state of a group, as it follows from its resources.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum GroupState {
-    /// Every resource is online.
-    Online,
-    /// Every resource is offline.
-    Offline,
-    /// A resource has failed, and none is online.
-    Failed,
-    /// Some are online.
-    PartialOnline,
-    /// Some are on their way.
-    Pending,
 }

@@ -6,8 +6,7 @@ use super::name_table::{AfterRelease, LocalName, Phase};
 use super::resolve::Query;
 use super::servers::{ServerChoice, at_least};
 use super::types::{
-    Answered, Counters, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
-    Resolution,
+    Answered, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
 use crate::base::{Machine, Now, Outbox, SimTime};
 use crate::wire::name_service::{NodeType, PORT};
@@ -29,7 +28,8 @@ pub struct NbtClient {
     /// Addresses behind the first, on a multihomed host.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
-    pub(super) counters: Counters,
+    /// Answers that belonged to no outstanding request.
+    pub(super) stray: u32,
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
     pub(super) address: Ipv4Addr,
@@ -97,7 +97,7 @@ impl NbtClient {
             cache: Cache::default(),
             more_addresses: more.into(),
             choice: ServerChoice::new(),
-            counters: Counters::default(),
+            stray: 0,
             release_refresh_at: SimTime::ZERO,
             address,
             next_id: first_id,
@@ -131,11 +131,6 @@ impl NbtClient {
     /// The server in use, if any is configured.
     pub fn current_server(&self) -> Option<Ipv4Addr> {
         self.server_list().get(usize::from(self.choice.current)).copied()
-    }
-
-    /// What was counted since the start.
-    pub fn counters(&self) -> &Counters {
-        &self.counters
     }
 
     /// The address in use.
@@ -238,7 +233,6 @@ impl NbtClient {
         // Every adapter speaks on its own subnet, and for its own address.
         for position in 0..=self.more_addresses.len() {
             let from = self.address_at(position);
-            self.counters.broadcasts_sent += 1;
             let bytes = out.write(|buffer| write(self, from, buffer));
             out.push(NbtOutput::Broadcast { from, bytes });
         }
@@ -345,7 +339,6 @@ impl NbtClient {
             return;
         }
         if self.names.len() >= NAMES_MAX {
-            self.counters.turned_away += 1;
             return;
         }
         let mut held = LocalName::new(startup);
@@ -503,7 +496,6 @@ impl NbtClient {
         match held.phase {
             Phase::Idle => self.begin_due(index, now, out),
             Phase::Claim | Phase::Refresh | Phase::Probe | Phase::Release => {
-                self.counters.timeouts += 1;
                 if held.tries < u16::from(server_tries) {
                     self.send_to_server(index, now, out);
                 } else {

@@ -35,7 +35,6 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let Some(question) = &packet.question else {
-            self.counters.malformed += 1;
             return;
         };
         match packet.flags.opcode() {
@@ -92,7 +91,6 @@ impl NbtClient {
                 compose::negative_query_response(id, who, code, name, scope, request, buffer);
             });
         }
-        self.counters.answers_sent += 1;
     }
 
     /// Refuses another host's claim to a name held here.
@@ -105,7 +103,6 @@ impl NbtClient {
     ) {
         let Some(claimed) = packet.additional.as_ref().and_then(|record| record.entries().next())
         else {
-            self.counters.malformed += 1;
             return;
         };
         let Some(index) = self.find(name).filter(|&index| self.names[index].is_held()) else {
@@ -120,7 +117,6 @@ impl NbtClient {
         self.reply(from, out, |buffer| {
             compose::registration_response(id, Rcode::Active, name, scope, 0, entry, buffer);
         });
-        self.counters.answers_sent += 1;
     }
 
     /// A release demand of another host for a name held here. Members of a group come and go.
@@ -191,7 +187,6 @@ impl NbtClient {
         self.reply(from, out, |buffer| {
             compose::node_status_response(id, name, scope, &names, &statistics, buffer);
         });
-        self.counters.answers_sent += 1;
     }
 
     /// The hardware address shown in node status answers: that of the simulated adapter, which is made of the

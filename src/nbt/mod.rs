@@ -33,8 +33,7 @@ pub use identity::{Identity, MSBROWSE, Role, StartupName};
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::{ADDRESSES_MAX, QUERIES_MAX};
 pub use types::{
-    Answered, Counters, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
-    Resolution,
+    Answered, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
 
 #[cfg(test)]

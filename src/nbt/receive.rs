@@ -27,7 +27,6 @@ impl NbtClient {
             return;
         }
         let Ok(packet) = NamePacket::decode(bytes) else {
-            self.counters.malformed += 1;
             return;
         };
         // What comes from another port of the host is some program's beside it, and is answered.
@@ -45,14 +44,13 @@ impl NbtClient {
         }
         let Some((&name, scope)) = packet.name() else {
             // Also a broadcast: nobody could tell whom it concerns.
-            self.counters.malformed += 1;
             return;
         };
         if *scope != self.config.scope || (broadcast && !self.wants_broadcast_for(&name)) {
             return;
         }
         if packet.flags.is_response() && !packet.is_about(&name, scope) {
-            self.counters.stray += 1;
+            self.stray += 1;
             return;
         }
         if !packet.flags.is_response() {
@@ -62,7 +60,7 @@ impl NbtClient {
         } else if !self.receive_answer(&packet, &name, from, now, out)
             && !self.receive_demand(&packet, &name, from, out)
         {
-            self.counters.stray += 1;
+            self.stray += 1;
         }
     }
 

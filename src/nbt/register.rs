@@ -128,11 +128,6 @@ impl NbtClient {
             _ if multihomed => compose::multihomed_registration(&claim, buffer),
             _ => compose::registration(&claim, buffer),
         });
-        match phase {
-            Phase::Release => self.counters.releases_sent += 1,
-            Phase::Refresh | Phase::Probe => self.counters.refreshes_sent += 1,
-            _ => self.counters.registrations_sent += 1,
-        }
     }
 
     /// Begins a broadcast claim or release.

@@ -137,7 +137,6 @@ impl NbtClient {
             self.names[index].id = self.new_id();
             let claim = self.claim_of(index, self.address, false);
             self.send(server, out, |buffer| compose::release(&Claim { ttl: 0, ..claim }, buffer));
-            self.counters.releases_sent += 1;
         }
     }
 }

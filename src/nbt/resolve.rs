@@ -90,7 +90,6 @@ impl NbtClient {
             return;
         }
         if self.queries.len() >= QUERIES_MAX {
-            self.counters.turned_away += 1;
             out.push(query.answer(Resolution::NotFound, Answered::Nobody));
             return;
         }
@@ -120,7 +119,6 @@ impl NbtClient {
             return Some((found, Answered::Local));
         }
         let entry = self.cache.get(name, now)?;
-        self.counters.cache_hits += 1;
         let more = entry.more.as_deref().unwrap_or_default();
         let (first, group, count) = (entry.first, entry.group, (1 + more.len()) as u8);
         let addresses = out.write(|buffer| write_addresses(first, more, buffer));
@@ -167,7 +165,6 @@ impl NbtClient {
         query.tries += 1;
         query.timer = now + wait;
         let (id, name, server) = (query.id, query.name, usize::from(query.server));
-        self.counters.queries_sent += 1;
         let (to, scope) = (self.server_list()[server], &self.config.scope);
         self.send(to, out, |buffer| compose::query(id, &name, scope, false, buffer));
     }
@@ -198,7 +195,6 @@ impl NbtClient {
         let query = &self.queries[index];
         match query.phase {
             QueryPhase::Ask => {
-                self.counters.timeouts += 1;
                 if query.tries < u16::from(profile.server_tries) {
                     self.send_query(index, now, out);
                 } else {
@@ -320,7 +316,6 @@ impl NbtClient {
         let by_server = self.queries[index].phase == QueryPhase::Ask;
         let mut entries = record.entries().take(ADDRESSES_MAX);
         let Some(first) = entries.next() else {
-            self.counters.malformed += 1;
             return;
         };
         if by_server {

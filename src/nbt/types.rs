@@ -221,30 +221,3 @@ pub struct OwnedName {
     /// Its state.
     pub state: NameState,
 }
-
-/// What the client has counted since its start.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Counters {
-    /// Registration requests sent to servers, retries included.
-    pub registrations_sent: u32,
-    /// Refresh requests sent, retries included.
-    pub refreshes_sent: u32,
-    /// Release requests sent to servers, retries included.
-    pub releases_sent: u32,
-    /// Queries sent to servers, retries included.
-    pub queries_sent: u32,
-    /// Broadcasts sent: claims, demands and queries.
-    pub broadcasts_sent: u32,
-    /// Answers given to others: queries, node status, refusals of claims.
-    pub answers_sent: u32,
-    /// Requests to a server that went unanswered in their time.
-    pub timeouts: u32,
-    /// Look-ups answered from the cache.
-    pub cache_hits: u32,
-    /// Datagrams that are no name service packets.
-    pub malformed: u32,
-    /// Answers that belong to no outstanding request.
-    pub stray: u32,
-    /// Look-ups and names turned away because a table was full.
-    pub turned_away: u32,
-}

@@ -31,11 +31,6 @@ impl Prefix {
         Ipv4Addr::from(self.network)
     }
 
-    /// How many bits belong to the network.
-    pub fn bits(self) -> u8 {
-        self.bits
-    }
-
     /// The address that reaches every host of the subnet.
     pub fn broadcast(self) -> Ipv4Addr {
         Ipv4Addr::from(self.network | !self.mask())

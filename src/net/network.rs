@@ -775,11 +775,6 @@ impl Network {
     pub fn rule(&self, rule: RuleId) -> (&Rule, RuleCounters) {
         self.rules.get(rule)
     }
-
-    /// All rules.
-    pub fn rules(&self) -> impl Iterator<Item = RuleId> + use<> {
-        self.rules.ids()
-    }
 }
 
 /// Looking at it.
@@ -809,16 +804,6 @@ impl Network {
         let mut sum = MediumCounters::default();
         self.media.iter().for_each(|m| sum.add(&m.counters));
         sum
-    }
-
-    /// All subnets.
-    pub fn subnets(&self) -> impl Iterator<Item = SubnetId> + use<> {
-        (0..self.subnets.len() as u32).map(SubnetId)
-    }
-
-    /// All links.
-    pub fn links(&self) -> impl Iterator<Item = LinkId> + use<> {
-        (0..self.links.len() as u32).map(LinkId)
     }
 
     /// A subnet's name and addresses.

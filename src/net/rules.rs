@@ -172,10 +172,6 @@ impl Rules {
         (&entry.rule, entry.counters)
     }
 
-    pub(super) fn ids(&self) -> impl Iterator<Item = RuleId> + use<> {
-        (0..self.entries.len() as u32).map(RuleId)
-    }
-
     /// Whether any rule is alive.
     #[inline]
     pub(super) fn any_alive(&mut self, now: SimTime) -> bool {

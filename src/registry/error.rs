@@ -24,9 +24,6 @@ pub enum RegistryError {
         /// The value's name.
         name: String,
     },
-    /// A key with keys below it, where only one without is deleted.
-    #[error("key `{0}` has keys below it")]
-    HasSubkeys(KeyPath),
     /// HKEY_LOCAL_MACHINE holds no values, has no descriptor, and is not deleted, saved or restored as a
     /// whole.
     #[error("HKEY_LOCAL_MACHINE itself cannot be changed")]
@@ -40,18 +37,6 @@ pub enum RegistryError {
         name: String,
         /// What is wrong.
         mistake: ValueError,
-    },
-    /// A value of another kind than was asked for.
-    #[error("value `{name}` of key `{path}` is of kind {found}, not of kind {expected}")]
-    WrongKind {
-        /// The key.
-        path: KeyPath,
-        /// The value's name.
-        name: String,
-        /// The kind asked for.
-        expected: u32,
-        /// The kind it has.
-        found: u32,
     },
     /// A descriptor with too many entries, or with a bad name of an account.
     #[error("the descriptor of key `{0}` has too many entries or an impossible account")]

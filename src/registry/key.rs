@@ -89,11 +89,6 @@ impl Key {
         self.security.as_deref()
     }
 
-    /// Whether nothing is in it.
-    pub fn is_empty(&self) -> bool {
-        self.values.is_empty() && self.keys.is_empty() && self.security.is_none()
-    }
-
     /// How many keys there are: this one and all below it.
     pub fn count(&self) -> usize {
         1 + self.keys.iter().map(|(_, key)| key.count()).sum::<usize>()

@@ -8,7 +8,7 @@ use super::hive::Hives;
 use super::key::Key;
 use super::path::KeyPath;
 use super::security::{Rights, Security};
-use super::value::{REG_DWORD, REG_MULTI_SZ, REG_SZ, Value, check_value_name};
+use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, WatchId, Watches};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -71,38 +71,6 @@ impl Registry {
     /// A value; the empty name is the default value.
     pub fn get(&self, path: &KeyPath, name: &str) -> Option<&Value> {
         self.key(path)?.value(name)
-    }
-
-    /// A `REG_DWORD`; none if it is missing, an error if it is of another kind.
-    pub fn dword(&self, path: &KeyPath, name: &str) -> Result<Option<u32>, RegistryError> {
-        self.typed(path, name, REG_DWORD, Value::as_dword)
-    }
-
-    /// A `REG_SZ` or `REG_EXPAND_SZ`; none if it is missing, an error if it is of another kind.
-    pub fn text(&self, path: &KeyPath, name: &str) -> Result<Option<&str>, RegistryError> {
-        self.typed(path, name, REG_SZ, Value::as_text)
-    }
-
-    /// A `REG_MULTI_SZ`; none if it is missing, an error if it is of another kind.
-    pub fn list(&self, path: &KeyPath, name: &str) -> Result<Option<&[Box<str>]>, RegistryError> {
-        self.typed(path, name, REG_MULTI_SZ, Value::as_list)
-    }
-
-    fn typed<'a, T>(
-        &'a self,
-        path: &KeyPath,
-        name: &str,
-        expected: u32,
-        read: impl Fn(&'a Value) -> Option<T>,
-    ) -> Result<Option<T>, RegistryError> {
-        let Some(value) = self.get(path, name) else { return Ok(None) };
-        let wrong = || RegistryError::WrongKind {
-            path: path.clone(),
-            name: name.to_string(),
-            expected,
-            found: value.kind(),
-        };
-        read(value).map(Some).ok_or_else(wrong)
     }
 
     /// The digest of a subtree; that of an empty key if there is none. The name of the key is not in it.
@@ -175,14 +143,6 @@ impl Registry {
         self.hives.touch(path);
         self.watches.changed(path, WatchFilter::VALUE);
         Ok(gone)
-    }
-
-    /// Deletes a key that has none below it, as RegDeleteKey of Windows NT does.
-    pub fn delete_key(&mut self, path: &KeyPath) -> Result<(), RegistryError> {
-        if self.existing(path)?.keys().len() > 0 && !path.is_root() {
-            return Err(RegistryError::HasSubkeys(path.clone()));
-        }
-        self.delete_tree(path)
     }
 
     /// Deletes a key with everything below it. Open handles inside become useless; watches inside are told.
@@ -261,11 +221,6 @@ impl Registry {
     /// Drops a watch, with its signal if that was not taken yet.
     pub fn unwatch(&mut self, id: WatchId) -> Result<(), RegistryError> {
         self.watches.remove(id)
-    }
-
-    /// The key a watch is on.
-    pub fn watched(&self, id: WatchId) -> Result<&KeyPath, RegistryError> {
-        self.watches.path(id)
     }
 
     /// Whether a watch would tell the next change.

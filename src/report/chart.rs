@@ -143,11 +143,6 @@ impl Chart {
         &self.name
     }
 
-    /// What stands over it.
-    pub fn title(&self) -> &str {
-        &self.title
-    }
-
     pub(super) fn height(&self) -> u32 {
         if self.kind == Kind::Strips { strips::height(self) } else { SIZE.1 }
     }

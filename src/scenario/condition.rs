@@ -184,11 +184,6 @@ impl Condition {
     pub fn is_about_lookups(&self) -> bool {
         matches!(self.how, How::Lookup(_) | How::Tally(_))
     }
-
-    /// Whether it is judged by a measure.
-    pub fn measured(&self) -> Option<&Measured> {
-        if let How::Measure(measured) = &self.how { Some(measured) } else { None }
-    }
 }
 
 /// The first that is not as wanted; where all are, the first, for that is what was not wanted.

@@ -246,11 +246,6 @@ impl Puller {
         }
     }
 
-    /// The peer's minor version.
-    pub fn minor(&self) -> u16 {
-        self.minor
-    }
-
     /// The owner-version map, in the order in which the server sends it.
     ///
     /// # Errors

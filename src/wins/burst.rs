@@ -35,11 +35,6 @@ impl BurstGate {
         BurstGate { early: 0 }
     }
 
-    /// Whether burst mode is on.
-    pub const fn is_burst(&self) -> bool {
-        self.early > 0
-    }
-
     /// A registration or refresh came while `waiting` others wait.
     pub fn admit(&mut self, profile: &WinsProfile, waiting: u32) -> Admission {
         let limit = profile.registration_queue_max;
@@ -121,9 +116,9 @@ mod tests {
         for _ in 0..150 {
             gate.admit(&profile, 500);
         }
-        assert!(gate.is_burst());
+        assert!(gate.early > 0);
         assert_eq!(gate.admit(&profile, 499), Admission::Queue);
-        assert!(!gate.is_burst());
+        assert!(gate.early == 0);
         assert_eq!(gate.admit(&profile, 500), Admission::Early { queued: 500, keep: false });
     }
 

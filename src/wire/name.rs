@@ -58,8 +58,6 @@ pub enum NameError {
 impl Suffix {
     /// Workstation service of a computer, or (as a group) a domain or workgroup.
     pub const WORKSTATION: Suffix = Suffix(0x00);
-    /// Master browsers of all domains (`\x01\x02__MSBROWSE__\x02`).
-    pub const MSBROWSE: Suffix = Suffix(0x01);
     /// Messenger service: computer or logged-on user.
     pub const MESSENGER: Suffix = Suffix(0x03);
     /// Domain master browser: the primary domain controller.

@@ -256,7 +256,6 @@ impl Rcode {
 impl Flags {
     const RESPONSE: u16 = 0x8000;
     const AUTHORITATIVE: u16 = 0x0400;
-    const TRUNCATED: u16 = 0x0200;
     const RECURSION_DESIRED: u16 = 0x0100;
     const RECURSION_AVAILABLE: u16 = 0x0080;
     const BROADCAST: u16 = 0x0010;
@@ -281,16 +280,6 @@ impl Flags {
         Opcode::from_code((self.0 >> 11) as u8)
     }
 
-    /// AA: the responder is an authority for the name.
-    pub const fn authoritative(self) -> bool {
-        self.0 & Flags::AUTHORITATIVE != 0
-    }
-
-    /// TC: the message did not fit.
-    pub const fn truncated(self) -> bool {
-        self.0 & Flags::TRUNCATED != 0
-    }
-
     /// RD: in requests, the sender takes the receiver for a name server.
     pub const fn recursion_desired(self) -> bool {
         self.0 & Flags::RECURSION_DESIRED != 0
@@ -309,11 +298,6 @@ impl Flags {
     /// The same with AA set or clear.
     pub const fn with_authoritative(self, on: bool) -> Flags {
         self.with(Flags::AUTHORITATIVE, on)
-    }
-
-    /// The same with TC set or clear.
-    pub const fn with_truncated(self, on: bool) -> Flags {
-        self.with(Flags::TRUNCATED, on)
     }
 
     /// The same with RD set or clear.

@@ -27,8 +27,6 @@ pub(in super::super) const GROUP_NOT_FOUND: ClusterError = ClusterError(5013);
 pub(in super::super) const QUORUM_RESOURCE: ClusterError = ClusterError(5020);
 /// ERROR_CLUSTER_NODE_NOT_FOUND.
 pub(in super::super) const NODE_NOT_FOUND: ClusterError = ClusterError(5042);
-/// ERROR_DEPENDENCY_NOT_ALLOWED.
-pub(in super::super) const DEPENDENCY_NOT_ALLOWED: ClusterError = ClusterError(5069);
 
 /// Where the highest number stands that a deleted group or resource had. Windows needs none: its GUIDs are
 /// new each time.
@@ -159,23 +157,6 @@ impl Database {
     pub fn set_group(&self, group: GroupId, name: &str, data: DbData) -> DbChange {
         let key = format!("Groups\\{}", self.group_guid(group));
         DbChange::SetValue { key, name: name.into(), data }
-    }
-
-    /// Makes a resource depend on these.
-    ///
-    /// # Errors
-    /// 5007: there is no such resource. 5069: the quorum resource depends on nothing (Q175664).
-    pub fn set_dependencies(
-        &self,
-        resource: ResourceId,
-        on: &[ResourceId],
-    ) -> Result<DbChange, ClusterError> {
-        self.resource_key(resource).ok_or(RESOURCE_NOT_FOUND)?;
-        if self.quorum_resource() == Some(resource) && !on.is_empty() {
-            return Err(DEPENDENCY_NOT_ALLOWED);
-        }
-        let guids = on.iter().map(|&on| self.resource_guid(on)).collect();
-        Ok(self.set_resource(resource, "Dependencies", DbData::Texts(guids)))
     }
 
     /// Adds a key to a resource's checkpoints, and says under which number.

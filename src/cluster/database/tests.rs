@@ -164,7 +164,6 @@ fn resources_and_groups_come_and_go() {
     assert_eq!(database.delete_resource(ResourceId(0)), Err(ClusterError(5020)));
     assert_eq!(database.delete_resource(ResourceId(2)), Err(ClusterError(5001)));
     assert_eq!(database.delete_group(GroupId(1)), Err(ClusterError(145)));
-    assert_eq!(database.set_dependencies(ResourceId(0), &[ResourceId(1)]), Err(ClusterError(5069)));
     let (id, changes) = database.create_group(&GroupConfig::new("New"));
     database.apply(&changes).unwrap();
     let share = ResourceKind::FileShare { share: "s".into(), path: "R:\\s".into() };

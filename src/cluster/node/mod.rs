@@ -204,16 +204,6 @@ impl ClusterNode {
         self.parts.failover.resources_of(group)
     }
 
-    /// The state of a resource as this node knows it.
-    pub fn resource_state(&self, resource: super::ResourceId) -> Option<super::ResourceState> {
-        self.parts.failover.state(resource)
-    }
-
-    /// The owner of a resource's group as this node knows it.
-    pub fn owner_of(&self, resource: super::ResourceId) -> Option<NodeId> {
-        self.parts.failover.owner_of_resource(resource)
-    }
-
     /// The node that holds the quorum resource, as far as this one knows.
     pub fn quorum_owner(&self) -> Option<NodeId> {
         self.parts.quorum.owner()

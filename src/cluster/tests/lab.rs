@@ -374,7 +374,7 @@ impl Lab {
 
     pub fn get(&self, host: usize, key: &str) -> Option<u32> {
         let path = KeyPath::parse(key).expect("a path");
-        self.hosts[host].registry.dword(&path, "v").expect("a number")
+        self.hosts[host].registry.get(&path, "v").map(|value| value.as_dword().expect("a number"))
     }
 
     fn signals(&mut self, host: usize) {

@@ -121,11 +121,6 @@ impl ClusterHost {
         self.went_on
     }
 
-    /// Why the service ended, if it ended by itself and has not been started again.
-    pub fn halted(&self) -> Option<HaltReason> {
-        self.halted
-    }
-
     /// Whether it says that it owns a group.
     pub fn owns(&self, group: GroupId) -> bool {
         self.owns.get(usize::from(group.0)).copied().unwrap_or(false)

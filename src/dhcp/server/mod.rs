@@ -109,11 +109,6 @@ impl DhcpServer {
         Ok(server)
     }
 
-    /// The configuration in force.
-    pub fn config(&self) -> &DhcpConfig {
-        &self.config
-    }
-
     /// An administrator changes the configuration. Leases stay; one with mistakes is not put in force.
     pub fn configure(&mut self, config: DhcpConfig) -> Result<(), Vec<ConfigError>> {
         let errors = config.check();

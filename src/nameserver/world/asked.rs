@@ -1,6 +1,6 @@
 //! What programs, users and administrators ask of a simulated host's names, and what those who watch see.
 
-use super::{At, Names, ServiceStop};
+use super::{At, Names};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::nbt::{Answered, NbtClient, NbtInput};
 use crate::registry::Registry;
@@ -49,11 +49,6 @@ impl Host {
     /// Its WINS server, while it runs.
     pub fn wins(&self) -> Option<&WinsServer> {
         self.service::<Names>()?.wins()
-    }
-
-    /// Why its WINS service does not run, if that has stopped by itself.
-    pub fn wins_stopped(&self) -> Option<&ServiceStop> {
-        self.service::<Names>()?.wins_stopped()
     }
 }
 

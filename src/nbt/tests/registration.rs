@@ -146,7 +146,7 @@ fn a_broadcast_claim_can_be_refused_by_anyone_who_names_it() {
     };
     refuse(&mut rig, id.wrapping_add(1));
     assert_eq!(rig.state(name("FILES")), Some(NameState::Registering));
-    assert_eq!(rig.client.counters().stray, 1);
+    assert_eq!(rig.client.stray, 1);
     refuse(&mut rig, id);
     assert_eq!(rig.state(name("FILES")), Some(NameState::Conflict));
 }

@@ -128,11 +128,11 @@ fn look_ups_of_one_name_share_one_query() {
     };
     answer(&mut rig, id.wrapping_add(9), "A");
     answer(&mut rig, id, "B");
-    assert_eq!((rig.told.len(), rig.client.counters().stray), (0, 2));
+    assert_eq!((rig.told.len(), rig.client.stray), (0, 2));
     answer(&mut rig, id, "A");
     assert_eq!(rig.told.len(), 2);
     answer(&mut rig, id, "A");
-    assert_eq!((rig.told.len(), rig.client.counters().stray), (2, 3));
+    assert_eq!((rig.told.len(), rig.client.stray), (2, 3));
     assert_eq!((rig.sent.len(), rig.client.next_deadline()), (1, None));
 }
 

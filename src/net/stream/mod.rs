@@ -245,11 +245,6 @@ impl TcpStack {
         self.listening.insert(port);
     }
 
-    /// Accepts no more streams to this port; those that are open stay.
-    pub fn stop_listening(&mut self, port: u16) {
-        self.listening.remove(&port);
-    }
-
     /// Opens a stream. `Connected`, `Refused` or `TimedOut` will follow.
     ///
     /// # Errors

@@ -109,8 +109,8 @@ fn without_checks_a_torn_file_gives_a_mixture() {
     assert!(matches!(error(&torn), ImageError::Checksum { .. }));
     let (restored, registry) = restore(&torn, &unchecked()).expect("restored");
     assert!(restored.complete);
-    assert_eq!(registry.text(&path(APP), "a"), Ok(Some("new")));
-    assert_eq!(registry.text(&path(APP), "d"), Ok(Some("old")));
+    assert_eq!(registry.get(&path(APP), "a").and_then(Value::as_text), Some("new"));
+    assert_eq!(registry.get(&path(APP), "d").and_then(Value::as_text), Some("old"));
 }
 
 #[test]

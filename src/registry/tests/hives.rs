@@ -37,7 +37,7 @@ fn every_kind_of_change_makes_a_hive_dirty() {
         |r, _| assert_eq!(r.create(&path(r"Software\New")), Ok(true)),
         |r, _| assert_eq!(r.set(&path(r"Software\App"), "x", Value::Dword(1)), Ok(())),
         |r, _| assert!(r.delete_value(&path(r"Software\App"), "Text").is_ok()),
-        |r, _| assert_eq!(r.delete_key(&path(r"Software\App\Empty")), Ok(())),
+        |r, _| assert_eq!(r.delete_tree(&path(r"Software\App\Empty")), Ok(())),
         |r, _| assert_eq!(r.delete_tree(&path(r"Software\App")), Ok(())),
         |r, _| assert_eq!(r.set_security(&path(r"Software\App\Empty"), None), Ok(())),
         |r, s| assert!(r.restore(&path(r"Software\B"), s, &Restore::by(CLUSTER)).is_ok()),
@@ -65,7 +65,7 @@ fn a_crash_loses_what_was_not_flushed() {
     drop(registry);
     let mut next = Registry::with_hives();
     assert_eq!(next.load(system, &on_disk, Checks::All), Ok(Loaded { complete: true }));
-    assert_eq!(next.dword(&key, "Current"), Ok(Some(1)));
+    assert_eq!(next.get(&key, "Current").and_then(Value::as_dword), Some(1));
     assert!(!next.exists(&path("Hardware")));
     assert!(!next.is_dirty(system) && !next.has_dirtied());
     assert_eq!(next.opened(handle), Err(RegistryError::NoSuchHandle(handle)));
@@ -98,7 +98,10 @@ fn a_hive_comes_and_goes() {
     registry.delete_tree(&path("Cluster")).expect("delete");
     assert_eq!(registry.mount("Cluster"), Ok(cluster));
     registry.load(cluster, &image, Checks::All).expect("load");
-    assert_eq!(registry.text(&path(r"Cluster\Nodes\1"), "NodeName"), Ok(Some("A")));
+    assert_eq!(
+        registry.get(&path(r"Cluster\Nodes\1"), "NodeName").and_then(Value::as_text),
+        Some("A")
+    );
 }
 
 #[test]

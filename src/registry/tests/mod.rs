@@ -54,12 +54,7 @@ fn keys_and_values_are_found_in_any_case() {
     assert_eq!(registry.get(&path(r"System\Select"), "cURRENT"), Some(&Value::Dword(1)));
     let (name, _) = registry.key(&path("system")).and_then(|k| k.keys().next()).expect("a key");
     assert_eq!(name, "Select");
-    assert_eq!(registry.dword(&path(r"System\Select"), "Current"), Ok(Some(1)));
-    assert_eq!(registry.dword(&path(r"System\Select"), "Default"), Ok(None));
-    let wrong = registry.text(&path(r"System\Select"), "Current");
-    let error = "value `Current` of key `System\\Select` is of kind 4, not of kind 1";
-    assert_eq!(wrong.expect_err("a number").to_string(), error);
-    assert_eq!(registry.list(&path("Nowhere"), "x"), Ok(None));
+    assert_eq!(registry.get(&path(r"System\Select"), "Default"), None);
 }
 
 #[test]
@@ -72,9 +67,8 @@ fn what_is_not_there_cannot_be_deleted() {
     assert!(matches!(registry.delete_value(&key, "y"), Err(RegistryError::ValueNotFound { .. })));
     assert_eq!(registry.delete_value(&key, "X"), Ok(Value::Dword(1)));
     let above = path("Software");
-    assert_eq!(registry.delete_key(&above), Err(RegistryError::HasSubkeys(above.clone())));
-    assert_eq!(registry.delete_key(&key), Ok(()));
-    assert_eq!(registry.delete_key(&above), Ok(()));
+    assert_eq!(registry.delete_tree(&key), Ok(()));
+    assert_eq!(registry.delete_tree(&above), Ok(()));
     assert_eq!(registry, Registry::new());
 }
 
@@ -85,7 +79,6 @@ fn the_root_is_fixed_and_limits_hold() {
     let root = KeyPath::root();
     assert_eq!(registry.set(&root, "x", Value::Dword(1)), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.delete_tree(&root), Err(RegistryError::RootIsFixed));
-    assert_eq!(registry.delete_key(&root), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.set_security(&root, None), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.save(&root, CLUSTER), Err(RegistryError::RootIsFixed));
     let restored = registry.restore(&root, &[], &Restore::by(CLUSTER));

@@ -119,7 +119,7 @@ fn what_wins_writes_it_reads_again() {
     assert_eq!(reading.is, settings);
     // What it does not know stays.
     let key = path(wins::PARAMETERS);
-    assert_eq!(registry.dword(&key, "SomethingElse"), Ok(Some(7)));
+    assert_eq!(registry.get(&key, "SomethingElse").and_then(Value::as_dword), Some(7));
     assert!(registry.exists(&path(wins::PARTNERS).join(r"Pull\wins-2").expect("a path")));
     assert!(!registry.exists(&path(wins::PARTNERS).join(r"Pull\10.1.0.2").expect("a path")));
     let backup = registry.get(&key, "BackupDirPath");
@@ -142,8 +142,6 @@ fn an_empty_registry_says_nothing() {
     let reading = WinsSettings::read(&registry);
     assert_eq!(reading.is, WinsSettings::default());
     assert_eq!(reading.mistakes, []);
-    let reading = dhcp::DhcpParameters::read(&registry, &path(dhcp::PARAMETERS));
-    assert_eq!(reading.is, dhcp::DhcpParameters::default());
 }
 
 #[test]
@@ -158,7 +156,7 @@ fn a_service_has_a_start_type_and_a_program() {
         ..ServiceEntry::default()
     };
     entry.write(&mut registry, &key).expect("write");
-    assert_eq!(registry.dword(&key, "Start"), Ok(Some(3)));
+    assert_eq!(registry.get(&key, "Start").and_then(Value::as_dword), Some(3));
     assert_eq!(ServiceEntry::read(&registry, &key).is, entry);
     registry.set(&key, ServiceEntry::START, Value::Dword(9)).expect("set");
     let reading = ServiceEntry::read(&registry, &key);

@@ -150,7 +150,6 @@ fn a_restore_is_not_told_and_the_watch_stays_armed() {
 fn a_dropped_watch_says_nothing() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     registry.set(&path(r"Software\App"), "x", Value::Dword(1)).expect("set");
-    assert_eq!(registry.watched(id), Ok(&path(r"Software\App")));
     assert_eq!(registry.unwatch(id), Ok(()));
     assert_eq!(registry.take_signals(), []);
     assert_eq!(registry.unwatch(id), Err(RegistryError::NoSuchWatch(id)));

@@ -181,11 +181,6 @@ impl SharedBus {
         Ok(())
     }
 
-    /// Times and faults.
-    pub fn params(&self) -> &BusParams {
-        &self.params
-    }
-
     /// The signatures on the bus, by place.
     pub fn signatures(&self) -> impl Iterator<Item = Signature> + '_ {
         self.disks.iter().map(|disk| disk.signature)

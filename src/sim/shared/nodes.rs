@@ -123,11 +123,6 @@ impl SharedBus {
         self.next_due = SimTime::ZERO;
     }
 
-    /// Whether the node is up and not paused.
-    pub fn runs(&self, node: Initiator) -> bool {
-        self.nodes[usize::from(node.0)].life == NodeLife::Up
-    }
-
     /// Who reaches what may have changed.
     pub(super) fn bus_changed(&mut self, now: SimTime) {
         for i in 0..self.disks.len() {

@@ -112,11 +112,6 @@ impl Replication {
             }
         }
     }
-
-    /// When the next pull by interval from this partner is due.
-    pub fn next_pull(&self, partner: Ipv4Addr) -> Option<crate::base::SimTime> {
-        self.partner(partner).and_then(|index| self.states[index].next_pull)
-    }
 }
 
 #[cfg(test)]

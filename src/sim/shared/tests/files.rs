@@ -99,7 +99,7 @@ fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
     let _ = bus.write_at(A, Q, "log", (1, b"BC"), Flush::Behind, now);
     assert_eq!(content(&mut bus, A, "log", now), Some(b"aBCd".to_vec()), "its programs see it");
     assert_eq!(bus.list(A, Q, "", now).result, Ok(vec!["log".to_owned()]));
-    let due = now + bus.params().lazy_write;
+    let due = now + bus.params.lazy_write;
     assert_eq!(bus.next_deadline(), Some(due));
     let mut early = bus.look(due);
     bus.on_deadline(due);
@@ -180,7 +180,7 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         bus.fault(&fault, now).expect("it is there");
         assert!(file.write(0, b"y").is_err(), "{fault:?}");
         assert!(lease.is_valid(), "nobody has noticed");
-        bus.on_deadline(now + bus.params().lazy_write);
+        bus.on_deadline(now + bus.params.lazy_write);
         let events = happened(&mut bus);
         assert_eq!(events[0], lost(A, "log", 4), "{fault:?}");
         assert!(!lease.is_valid());
