@@ -7,6 +7,7 @@ use crate::scenario::grammar::Key;
 use crate::scenario::{Of, Word};
 use crate::wins::world::WINS;
 
+pub(crate) use crate::cluster::world::measures::RULES;
 pub(crate) use crate::cluster::world::now::{is_owned, owner_now};
 pub use crate::cluster::world::words::PARAMETERS as CLUSTER_PARAMETERS;
 pub use crate::nbt::world::words::PARAMETERS as NBT_PARAMETERS;

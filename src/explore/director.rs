@@ -172,8 +172,8 @@ impl Director {
             }
             kind::PROBE => {
                 let probe = &self.plan.probes[index];
-                if let Source::Lookup(host, target) = probe.what.from {
-                    stage.look_up(host, target, false);
+                if let Source::Lookup(.., ask) = &probe.what.from {
+                    ask(&mut stage);
                 }
                 let at = stage.now() + probe.every;
                 stage.sched.schedule(at, event.target, kind::PROBE | index as u32);
@@ -203,11 +203,6 @@ impl Director {
             },
             _ => None,
         }
-    }
-
-    /// Look-ups of a host that died with them.
-    pub(super) fn forget(&mut self, host: HostRef) {
-        self.lasting.asked.retain(|_, asked| asked.client != host);
     }
 
     /// All occurrences of faults, by begin.

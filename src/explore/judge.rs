@@ -1,23 +1,19 @@
 //! Judging a run: each expectation's condition is followed while the run goes and judged at its end.
 
-use super::cause::cause;
 use super::faults::{stretches_of, times_of};
 use super::signal::{Judged, Mode, Signal, Truth};
 use super::tallies::{
     Counted, count, judge_measure, judge_stretches, judge_tallies, less_silence, measure_is_final,
     windows_of,
 };
-use super::watch::Watch;
 use crate::base::{SimDuration, SimTime};
 use crate::measure::figures::so_many;
-use crate::measure::lookups::Answer;
 use crate::measure::{ExpectationResult, Measure, Verdict};
 use crate::scenario::{
     Ended, ExpectKind, ExpectPlan, Gone, HostRef, How, Moment, Occurrence, Plan, StepRef, Tally,
     View, hosts_by_name,
 };
 use crate::sim::{Happening, What, World};
-use crate::wire::NetbiosName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -84,62 +80,55 @@ impl Judge {
 
     /// Notes what was found at the edges that were passed before `now`. Nothing has changed since the last
     /// event, so looking now is looking then.
-    pub(super) fn look(&mut self, now: SimTime, watch: &Watch, world: &World) {
+    pub(super) fn look(&mut self, now: SimTime, view: &View<'_>) {
         while let Some(&(at, index)) = self.looks.first().filter(|(at, _)| *at < now) {
             self.looks.pop_first();
             let Expectation { plan, follow, .. } = &mut self.expectations[index];
             if let Follow::Signal(signal) = follow {
-                signal.note(at, || found(&plan.condition.how, &watch.view(world)));
+                signal.note(at, || found(&plan.condition.how, view));
             }
         }
     }
 
-    /// Takes a happening; `answer` says how a look-up came out, and who asked for what.
-    pub(super) fn happened(
-        &mut self,
-        happening: &Happening,
-        answer: Option<(Answer, NetbiosName)>,
-        watch: &Watch,
-        world: &World,
-    ) {
-        let (plan, view) = (&self.plan, &watch.view(world));
+    /// Takes the end of a look-up.
+    pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
+        let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
+        for Expectation { plan, follow, .. } in &mut self.expectations {
+            match (follow, &plan.condition.how) {
+                (Follow::Tally(stretches, counted), How::Tally(tally)) => {
+                    count(tally, (host, at), ended.lookup.answer, stretches, counted);
+                }
+                (Follow::Signal(signal), How::Lookup(speaks)) => {
+                    speaks(ended).into_iter().for_each(|good| signal.pulse(at, good));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes a happening.
+    pub(super) fn happened(&mut self, happening: &Happening<'_>, view: &View<'_>) {
         let (at, host) = (happening.at, HostRef(happening.host.0));
-        for Expectation { plan: expect, follow, members, good, .. } in &mut self.expectations {
-            let how = &expect.condition.how;
-            let signal = match (follow, how, answer) {
-                (Follow::Signal(signal), ..) => signal,
-                (Follow::Tally(stretches, counted), How::Tally(tally), Some((answer, _))) => {
-                    count(tally, (host, at), answer, stretches, counted);
-                    continue;
-                }
-                _ => continue,
-            };
-            match (how, &happening.what, answer) {
-                (How::Lookup(speaks), What::LookedUp(looked), Some((answer, _))) => {
-                    let found = looked.addresses.0 as usize..looked.addresses.1 as usize;
-                    let found = &world.addresses[found];
-                    let ended = Ended { client: host, at, looked, found, answer };
-                    if let Some(good) = speaks(&ended) {
-                        signal.pulse(at, good);
-                    }
-                }
-                (How::Event(hosts, wanted), What::Logged { id, .. }, _)
-                    if u32::from(*id) == *wanted && hosts.binary_search(&host).is_ok() =>
+        for Expectation { plan, follow, members, good, .. } in &mut self.expectations {
+            let (Follow::Signal(signal), how) = (follow, &plan.condition.how) else { continue };
+            match (how, &happening.what) {
+                (How::Event(hosts, wanted), What::Logged(entry))
+                    if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
                 {
                     signal.pulse(at, true);
                 }
-                (How::Each(each), what, _) if (each.concerns)(what) => {
+                (How::Each(each), what) if (each.concerns)(what) => {
                     let Ok(place) = each.hosts.binary_search(&host) else { continue };
                     let holds = (each.holds)(host, view);
                     let was = std::mem::replace(&mut members[place], holds);
                     *good = *good + usize::from(holds) - usize::from(was);
                     let value = each.at_least.is_reached(*good as u64, each.hosts.len() as u64);
-                    signal.set_by(at, value, || cause(happening, plan));
+                    signal.set_by(at, value, || cause(happening, view));
                     signal.note_change(at, || found(how, view));
                 }
-                (How::Level(level), what, _) if (level.concerns)(what) => match (level.now)(view) {
+                (How::Level(level), what) if (level.concerns)(what) => match (level.now)(view) {
                     Some(value) => {
-                        signal.set_by(at, value, || cause(happening, plan));
+                        signal.set_by(at, value, || cause(happening, view));
                         signal.note_change(at, || found(how, view));
                     }
                     None => signal.nobody_there(at),
@@ -197,11 +186,11 @@ impl Judge {
     }
 
     /// What every level is before anything has happened.
-    pub(super) fn begin(&mut self, watch: &Watch, world: &World) {
+    pub(super) fn begin(&mut self, view: &View<'_>) {
         for expectation in &mut self.expectations {
             if let Follow::Signal(signal) = &mut expectation.follow {
                 signal.set_first(match &expectation.plan.condition.how {
-                    How::Level(level) => (level.now)(&watch.view(world)),
+                    How::Level(level) => (level.now)(view),
                     // It is false before they have told anything.
                     How::Each(_) => Some(false),
                     _ => None,
@@ -216,7 +205,7 @@ impl Judge {
         end: SimTime,
         measures: &[Measure],
         view: &View<'_>,
-        been_on: &[bool],
+        on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
         self.expectations
             .iter()
@@ -244,7 +233,7 @@ impl Judge {
                 let about = &condition.about;
                 let (verdict, detail) = match verdict {
                     Verdict::Pass
-                        if !about.is_empty() && !about.iter().any(|h| been_on[h.index()]) =>
+                        if !about.is_empty() && !about.iter().any(|h| on[h.index()].is_some()) =>
                     {
                         (
                             Verdict::NotJudged,
@@ -273,6 +262,27 @@ impl Judge {
                 ExpectationResult { name, kind, verdict, detail }
             })
             .collect()
+    }
+}
+
+/// What made a condition true or false, in words.
+fn cause(happening: &Happening<'_>, View { plan, witnesses, .. }: &View<'_>) -> String {
+    let me = HostRef(happening.host.0);
+    let host = plan.hosts[me.index()].name.as_str();
+    match happening.what {
+        What::Up => format!("{host} is up"),
+        What::Down(how) => format!("{host} {}", how.words()),
+        What::Moved => format!("{host} has another address"),
+        What::Program { program, runs } => {
+            let programs = &plan.group_of(me).programs;
+            let name = programs.get(usize::from(program)).map_or("a program", |p| p.name.as_str());
+            format!("{name} {} on {host}", if runs { "runs" } else { "ends" })
+        }
+        What::Registry => format!("the registry of {host} was changed"),
+        _ => {
+            let told = witnesses.iter().find_map(|witness| witness.cause(happening, host));
+            told.unwrap_or_else(|| format!("something on {host}"))
+        }
     }
 }
 

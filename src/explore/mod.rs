@@ -4,23 +4,21 @@
 
 mod build;
 mod build_cluster;
-mod cause;
 mod damage;
 mod director;
 mod each_entry;
 mod exports;
 mod faults;
-mod held_names;
 mod judge;
+mod measuring;
 mod pool;
 mod probes;
 mod run;
 mod signal;
 mod sweep;
 mod tallies;
-mod truth;
+mod timeline;
 mod watch;
-mod watched;
 
 pub use build::BuildError;
 pub use each_entry::{Missed, WithoutEach, without_each_entry};

@@ -1,21 +1,23 @@
 //! Probes: lines of a chart that a scenario asks for, with a point every so often.
 
-use super::watch::Watch;
 use crate::base::{SimDuration, SimTime};
-use crate::scenario::{ProbePlan, Source};
+use crate::measure::Series;
+use crate::measure::lookups::{Answer, JUDGED};
+use crate::scenario::{Ended, HostRef, Plan, ProbePlan, Source};
 use crate::sim::World;
+use std::sync::Arc;
 
 /// A probe's lines, and what it counts between two points.
 #[derive(Clone, Debug)]
-pub(super) struct ProbeWatch {
-    pub(super) next: SimTime,
-    pub(super) lines: Vec<(String, Vec<(f64, f64)>)>,
-    pub(super) right: u64,
-    pub(super) judged: u64,
+struct ProbeWatch {
+    next: SimTime,
+    lines: Vec<(String, Vec<(f64, f64)>)>,
+    right: u64,
+    judged: u64,
 }
 
 impl ProbeWatch {
-    pub(super) fn new(probe: &ProbePlan) -> ProbeWatch {
+    fn new(probe: &ProbePlan) -> ProbeWatch {
         let lines = &probe.what.lines[..];
         let lines = if lines.is_empty() { std::slice::from_ref(&probe.name) } else { lines };
         let lines = lines.iter().map(|line| (line.clone(), Vec::new())).collect();
@@ -23,10 +25,55 @@ impl ProbeWatch {
     }
 }
 
-impl Watch {
+/// The probes of a run.
+pub(super) struct Probes {
+    plan: Arc<Plan>,
+    probes: Vec<ProbeWatch>,
+    /// None is due before this.
+    pub(super) next: SimTime,
+}
+
+impl Probes {
+    pub(super) fn new(plan: Arc<Plan>) -> Probes {
+        let probes = plan.probes.iter().map(ProbeWatch::new).collect();
+        Probes { plan, probes, next: SimTime::ZERO }
+    }
+
+    pub(super) fn looked_up(&mut self, Ended { lookup, name, .. }: &Ended<'_>) {
+        let client = HostRef(lookup.client);
+        for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
+            match &probe.what.from {
+                Source::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
+                    watch.right += u64::from(lookup.answer == Answer::Right);
+                    watch.judged += u64::from(JUDGED.contains(&lookup.answer));
+                }
+                Source::Lookup(host, wanted, _) if *host == client && wanted == name => {
+                    let took = lookup.ended.since(lookup.started).as_secs_f64();
+                    watch.lines[0].1.push((lookup.ended.as_secs_f64(), took));
+                }
+                Source::Successes(_) | Source::Lookup(..) | Source::World(_) => {}
+            }
+        }
+    }
+
+    /// What their charts draw.
+    pub(super) fn charts(&self, series: &mut Vec<Series>) {
+        for (watch, probe) in self.probes.iter().zip(&self.plan.probes) {
+            for (line, points) in watch.lines.iter().filter(|(_, points)| !points.is_empty()) {
+                series.push(Series {
+                    chart: format!("probe-{}", probe.name),
+                    line: line.clone(),
+                    unit: probe.what.unit.into(),
+                    steps: !matches!(probe.what.from, Source::Successes(_)),
+                    points: points.clone(),
+                });
+            }
+        }
+    }
+
     /// Takes the points of all probes that are due before `now`. Nothing has changed since the last event,
     /// so looking now is looking then.
-    pub(super) fn probe(&mut self, now: SimTime, world: &World) {
+    pub(super) fn take(&mut self, now: SimTime, world: &World) {
         for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
             while watch.next < now {
                 let at = watch.next.as_secs_f64();
@@ -45,6 +92,6 @@ impl Watch {
                 }
             }
         }
-        self.next_probe = self.probes.iter().map(|p| p.next).min().unwrap_or(SimTime::MAX);
+        self.next = self.probes.iter().map(|p| p.next).min().unwrap_or(SimTime::MAX);
     }
 }

@@ -3,18 +3,15 @@
 use super::build::{BuildError, Built, build};
 use super::director::Director;
 use super::faults::occurrences;
-use super::judge::Judge;
-use super::watch::{Moments, Watch};
+use super::timeline::Moments;
+use super::watch::Watch;
 use crate::base::{ActorId, Event, SimDuration, SimTime, Streams};
-use crate::cluster::ClusterError;
-use crate::measure::{NotableEvent, RunResult, Watcher};
+use crate::measure::{NotableEvent, Readings, RunResult};
 use crate::net::{Capture, NETWORK_EVENT};
-use crate::protocols::protocols;
 use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
 use crate::sim::kernel::{self, Kernel};
 use crate::sim::trace::{self, Dispatched, Observer, Recording};
-use crate::sim::{PROCESSOR_EVENT, What, World};
-use std::net::Ipv4Addr;
+use crate::sim::{PROCESSOR_EVENT, World};
 use std::sync::Arc;
 
 /// What a run is asked to do beyond running.
@@ -49,118 +46,49 @@ pub struct TraceLine<'a> {
     pub moments: &'a [NotableEvent],
 }
 
-/// The bits that say what kind of event it is.
-const PROCESSOR_EVENT_MASK: u32 = 0xFF00_0000;
-
 /// Everything a run consists of, as the event loop's world.
 struct Running {
     world: World,
     director: Director,
     watch: Watch,
-    judge: Judge,
-    watchers: Vec<Box<dyn Watcher>>,
 }
 
 impl kernel::World for Running {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        if event.time > self.watch.next_probe {
-            self.watch.probe(event.time, &self.world);
+        if event.time > self.watch.probes.next {
+            self.watch.probes.take(event.time, &self.world);
         }
-        if event.time > self.judge.next_look() {
-            self.judge.look(event.time, &self.watch, &self.world);
+        if event.time > self.watch.judge.next_look() {
+            self.watch.judging(&self.world, |judge, view| judge.look(event.time, view));
         }
         // Only what a processor has done lets a queue shrink.
-        let served = (event.payload & PROCESSOR_EVENT_MASK == PROCESSOR_EVENT).then_some(event);
+        let worked = (event.payload == PROCESSOR_EVENT).then_some(HostRef(event.target.0));
         let (now, mut step) = (event.time, None);
         if let Some(event) = self.world.on_event(event, kernel) {
             let at = event.time;
             // Goals do not wait for the effect of a step that is to have none.
             step = super::director::step_of(&event).filter(|_| !self.director.leaves_out(event));
             if let Some(step) = step {
-                self.judge.step(step, &self.world);
+                self.watch.judge.step(step, &self.world);
             }
             self.director.on_event(event, &mut self.world, kernel);
             if let Some((index, begins)) = super::director::fault_of(&event)
                 && !self.director.leaves_out(event)
             {
-                self.watch.fault_moment(at, &self.director.occurrences()[index], begins);
+                self.watch.timeline.fault_moment(at, &self.director.occurrences()[index], begins);
             }
             for (step, what) in self.director.told.drain(..) {
-                self.watch.stepped(at, step, what);
+                self.watch.timeline.stepped(at, step, what);
             }
         }
         let happened = !self.world.happenings.is_empty();
-        if happened {
-            self.take_note();
-        }
-        if let Some(Event { time, target, .. }) = served {
-            self.watch.served(HostRef(target.0), &self.world, time);
+        if happened || worked.is_some() {
+            self.watch.take_note(now, worked, &mut self.director, &self.world);
+            self.world.happenings.clear();
         }
         if happened || step.is_some() {
-            self.judge.look_at_clocks(now, &self.world);
+            self.watch.judge.look_at_clocks(now, &self.world);
         }
-    }
-}
-
-impl Running {
-    /// Passes what happened on to those who watch. They cannot change anything.
-    fn take_note(&mut self) {
-        let happenings = std::mem::take(&mut self.world.happenings);
-        for happening in &happenings {
-            let told = match happening.what {
-                What::Told(place) => self.world.told.get(place as usize).map(|told| &**told),
-                _ => None,
-            };
-            for watcher in &mut self.watchers {
-                let (at, host) = (happening.at, happening.host);
-                if let Some(text) = watcher.happened(at, host, &happening.what, told) {
-                    self.watch.note(at, HostRef(host.0), text);
-                }
-            }
-            let mut answer = None;
-            match &happening.what {
-                What::LookedUp(looked) => {
-                    if let Some(asked) = self.director.lasting.asked.remove(&looked.request) {
-                        let judged = self.watch.looked_up(
-                            HostRef(happening.host.0),
-                            looked,
-                            &asked,
-                            happening.at,
-                            &self.world,
-                        );
-                        answer = Some((judged, looked.name));
-                    }
-                    if let Some(step) = self.director.lasting.step_of(looked.request) {
-                        let found = looked.addresses.0 as usize..looked.addresses.1 as usize;
-                        let host = &self.director.plan.hosts[happening.host.0 as usize].name;
-                        let outcome = found_in_words(host, &self.world.addresses[found]);
-                        self.watch.came_of(happening.at, step, &outcome);
-                    }
-                }
-                What::ClusterAnswer { request, error } => {
-                    let step = self.director.lasting.step_of(*request);
-                    if let (Some(step), Some(error)) = (step, error) {
-                        let outcome = format!("refused: {}", ClusterError(*error));
-                        self.watch.came_of(happening.at, step, &outcome);
-                    }
-                }
-                _ => {
-                    let occurrences = self.director.occurrences();
-                    self.watch.happened(happening, &self.world, occurrences);
-                    if let What::Down(_) = happening.what {
-                        self.director.forget(HostRef(happening.host.0));
-                    }
-                }
-            }
-            self.judge.happened(happening, answer, &self.watch, &self.world);
-        }
-        if let Some(last) = happenings.last() {
-            self.watch.cluster.settled(last.at, &self.world);
-        }
-        self.world.happenings = happenings;
-        self.world.happenings.clear();
-        self.world.addresses.clear();
-        self.world.told.clear();
     }
 }
 
@@ -181,7 +109,7 @@ pub fn run(
         None => run_observed(name, plan, options, |_, _| ()).map(|(result, ())| result),
         Some(trace) => {
             let (result, _) = run_observed(name, plan, options, |names, watch| {
-                let moments = watch.moments.insert(Moments::default()).clone();
+                let moments = watch.timeline.moments.insert(Moments::default()).clone();
                 Words { names, trace, moments }
             })?;
             Ok(result)
@@ -271,16 +199,12 @@ fn run_observed<O: Observer>(
     let Built { mut kernel, mut world, places, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams);
     world.net.set_capture(options.capture.take());
-    let sites = plan.subnets.iter().map(|s| s.name.clone()).collect();
-    let watch = Watch::new(plan.clone(), &occurrences, sites);
-    let judge = Judge::new(plan.clone(), &occurrences);
+    let mut watch = Watch::new(plan.clone(), &occurrences);
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
     director.schedule(&mut kernel, Kernel::set_lane);
-    let brought = protocols().flat_map(|protocol| protocol.watchers);
-    let watchers = brought.map(|watcher| watcher(plan)).collect();
-    let mut running = Running { world, director, watch, judge, watchers };
-    running.judge.begin(&running.watch, &running.world);
+    watch.judging(&world, |judge, view| judge.begin(view));
+    let mut running = Running { world, director, watch };
     let mut observer = observer(actor_names.clone(), &mut running.watch);
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
@@ -316,20 +240,21 @@ fn result(
     running: Running,
     actor_names: Vec<String>,
 ) -> RunResult {
-    let Running { world, director, mut watch, mut judge, mut watchers } = running;
-    watch.probe(end, &world);
-    judge.look(end + SimDuration(1), &watch, &world);
-    watch.cluster.end(end, &world);
-    watch.end(end, &world);
+    let Running { world, mut director, mut watch } = running;
+    watch.probes.take(end, &world);
+    watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
+    let broken = watch.end(end, &mut director, &world);
     let occurrences = director.occurrences();
-    let mut measures = watch.measures(end, occurrences, &world);
-    watchers.iter_mut().for_each(|watcher| watcher.measures(end, &mut measures));
-    let mut expectations = judge.judge(end, &measures, &watch.view(&world), &watch.been_on);
-    expectations.extend(watch.cluster.breaches());
-    let (mut series, histograms) = watch.charts(end);
-    watchers.iter().for_each(|watcher| watcher.charts(&mut series));
+    let Readings { measures, mut series, histograms } =
+        watch.measuring.end(end, occurrences, &world.net.totals());
+    let measures: Vec<_> = measures.into_values().flatten().collect();
+    watch.probes.charts(&mut series);
+    let on = std::mem::take(&mut watch.measuring.on);
+    let mut expectations =
+        watch.judging(&world, |judge, view| judge.judge(end, &measures, view, &on));
+    expectations.extend(broken);
     let hit = |o: &Occurrence| o.packets_hit(&director.lasting, &world);
-    let faults = watch.spans(end, occurrences, hit);
+    let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
     RunResult {
         scenario: name.to_string(),
@@ -347,19 +272,10 @@ fn result(
         series,
         histograms,
         faults,
-        notable_left_out: watch.notable_left_out,
-        notable: watch.notable(),
+        notable_left_out: watch.timeline.notable_left_out,
+        notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
-    }
-}
-
-/// What a host learnt from a look-up.
-fn found_in_words(host: &str, found: &[Ipv4Addr]) -> String {
-    match found {
-        [] => format!("{host} does not find it"),
-        [first] => format!("{host} finds {first}"),
-        [first, rest @ ..] => format!("{host} finds {first} and {} more", rest.len()),
     }
 }
 

@@ -6,8 +6,9 @@ use crate::base::Digest;
 use crate::measure::FaultSpan;
 use crate::measure::sampled::sample;
 use crate::measure::sweep::{
-    CLUSTER_RULES, Combination, Faults, Finished, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
+    Combination, Faults, Finished, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
+use crate::protocols::protocols;
 use crate::scenario::{Mistakes, Plan, SweepPlan};
 use std::collections::BTreeSet;
 use std::fmt::{self, Write};
@@ -104,7 +105,7 @@ pub fn sweep(
 pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
-    let mut clusters = false;
+    let mut rules = BTreeSet::new();
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
@@ -113,7 +114,8 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
                 expectations.push(name);
             }
         }
-        clusters |= !combined.clusters.is_empty();
+        let all = protocols().filter_map(|protocol| protocol.watching.rules);
+        rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.title));
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
         let named = alternatives.filter(|value| value.pick.starts_with("vary."));
@@ -128,7 +130,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
             faults: Faults::Unknown,
         });
     }
-    expectations.extend(clusters.then(|| CLUSTER_RULES.to_string()));
+    expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
     let title = plan.plan.title.clone();
     let mut sweep = Sweep::new(title, options.seeds.clone(), axes, combinations, expectations);

@@ -1,24 +1,42 @@
 //! Every measure there is: the lists of the modules that record them, and those of the protocols.
 
+use super::Heading;
 use super::definition::{Definition, slug};
 use crate::protocols::protocols;
+use crate::sim::{LOST_DELAYED_WRITE, LogEntry};
 
-/// The lists, in the order in which a run shows them.
-static LISTS: [&[&Definition]; 8] = [
-    super::lookups::MEASURES,
-    super::losses::MEASURES,
-    super::convergence::MEASURES,
-    super::faults::MEASURES,
-    super::clusters::MEASURES,
-    super::clients::MEASURES,
-    super::servers::MEASURES,
-    super::network::MEASURES,
+/// Those that belong to no protocol.
+static LISTS: [(Heading, &[&Definition]); 5] = [
+    (Heading::Names, super::lookups::MEASURES),
+    (Heading::Names, super::losses::MEASURES),
+    (Heading::Names, super::convergence::MEASURES),
+    (Heading::Faults, super::faults::MEASURES),
+    (Heading::Network, super::network::MEASURES),
 ];
 
-/// All measures.
+/// All measures, in the order in which a run shows them.
 pub fn all() -> impl Iterator<Item = &'static Definition> {
-    let brought = protocols().flat_map(|protocol| protocol.measures);
-    LISTS.iter().copied().flatten().chain(brought).copied()
+    let brought = protocols().flat_map(|protocol| protocol.watching.measures);
+    let mut lists: Vec<_> = LISTS.iter().chain(brought).collect();
+    lists.sort_by_key(|(heading, _)| *heading);
+    lists.into_iter().flat_map(|(_, list)| list.iter().copied())
+}
+
+/// Every entry that some machine here can write to its event log, by number. A few numbers mean two things.
+pub fn events() -> Vec<LogEntry> {
+    let brought = protocols().flat_map(|protocol| (protocol.watching.events)());
+    let mut all: Vec<LogEntry> = brought.chain([LOST_DELAYED_WRITE]).collect();
+    all.sort_by_key(|entry| entry.id);
+    all
+}
+
+/// An event with what it says, if anything here logs it: `event 4224 (the database failed)`.
+pub fn event_in_words(id: u32) -> String {
+    let all = events().into_iter().filter(|entry| u32::from(entry.id) == id);
+    match all.map(|entry| entry.words).collect::<Vec<_>>().join(", or ") {
+        words if words.is_empty() => format!("event {id}"),
+        words => format!("event {id} ({words})"),
+    }
 }
 
 /// What a name means; `None` if nothing is recorded under it. Where a name fits several patterns the one that
@@ -56,6 +74,17 @@ pub fn is_quantity(unit: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_event_that_can_be_logged_has_a_sentence() {
+        for LogEntry { id, words, .. } in events() {
+            assert!(words.len() > 10 && event_in_words(id.into()).contains(words), "{id}");
+        }
+        for id in [26, 1024, 4224, 4319, 4320, 7023] {
+            assert!(event_in_words(id).ends_with(')'), "{id}");
+        }
+        assert_eq!(event_in_words(9999), "event 9999");
+    }
 
     #[test]
     fn each_measure_is_there_once_and_found_by_its_own_name() {

@@ -5,11 +5,11 @@
 //! costs one comparison per change. A record that its own server merely released still counts as it was:
 //! released records are invisible to partners by design (MS-WINSRA 3.2.5.1), so that is no disagreement.
 
+use super::Readings;
 use super::definition::measures;
 use super::distribution::Distribution;
-use super::result::{Histogram, Measure, Series};
+use super::result::Measure;
 use crate::base::{SimDuration, SimTime};
-use crate::wire::NetbiosName;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -41,8 +41,8 @@ pub struct Convergence {
     servers: Vec<ServerView>,
     /// Changes closer together than this share a point in the chart.
     grain: SimDuration,
-    /// When each version was given out by its owner, and to which name.
-    assigned: BTreeMap<(Ipv4Addr, u64), (SimTime, NetbiosName)>,
+    /// When each version was given out by its owner.
+    assigned: BTreeMap<(Ipv4Addr, u64), SimTime>,
     /// Lag by (owner, receiving server).
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
@@ -93,42 +93,16 @@ impl Convergence {
     }
 
     /// An owner gave a new version to a record.
-    pub fn version_assigned(
-        &mut self,
-        owner: Ipv4Addr,
-        name: NetbiosName,
-        version: u64,
-        now: SimTime,
-    ) {
-        self.assigned.insert((owner, version), (now, name));
+    pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
+        self.assigned.insert((owner, version), now);
     }
 
-    /// A server stored a replica.
+    /// A server stored a replica, or the run is over and it should have.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
-        if let Some(&(at, _)) = self.assigned.get(&(owner, version)) {
-            self.took(owner, server, now.since(at));
-        }
-    }
-
-    /// The run is over, and a server has seen an owner's versions up to `seen`: of those above it that
-    /// `is_due` says it should have, each was on its way until now.
-    pub fn never_arrived(
-        &mut self,
-        (owner, server): (Ipv4Addr, usize),
-        seen: u64,
-        end: SimTime,
-        is_due: impl Fn(&NetbiosName, u64) -> bool,
-    ) {
-        let above = self.assigned.range((owner, seen.saturating_add(1))..=(owner, u64::MAX));
-        let due = above.filter(|((_, version), (_, name))| is_due(name, *version));
-        let open: Vec<SimDuration> = due.map(|(_, (at, _))| end.since(*at)).collect();
-        open.into_iter().for_each(|lag| self.took(owner, server, lag));
-    }
-
-    fn took(&mut self, owner: Ipv4Addr, server: usize, time: SimDuration) {
+        let Some(&at) = self.assigned.get(&(owner, version)) else { return };
         let lag = self.lag.entry((owner, server)).or_insert_with(Distribution::of_durations);
-        lag.record_duration(time);
-        self.lag_all.record_duration(time);
+        lag.record_duration(now.since(at));
+        self.lag_all.record_duration(now.since(at));
     }
 
     /// Whether the databases of these servers (all, if none is listed) agree; servers that are down agree
@@ -185,34 +159,17 @@ impl Convergence {
     }
 
     /// Records known per server, and lag by pair. `name_of` names an owner.
-    pub fn charts(
-        &self,
-        end: SimTime,
-        name_of: &dyn Fn(Ipv4Addr) -> String,
-        series: &mut Vec<Series>,
-        hists: &mut Vec<Histogram>,
-    ) {
+    pub fn charts(&self, end: SimTime, name_of: &dyn Fn(Ipv4Addr) -> String, out: &mut Readings) {
         for view in &self.servers {
             let mut points = view.points.clone();
             if let Some(&(_, last)) = points.last() {
                 points.push((end.as_secs_f64(), last));
             }
-            series.push(Series {
-                chart: "names-known".into(),
-                line: view.name.clone(),
-                unit: "names".into(),
-                steps: true,
-                points,
-            });
+            out.steps("names-known", &view.name, "names", points);
         }
         for (&(owner, server), lag) in &self.lag {
-            hists.push(Histogram {
-                chart: "replication-lag".into(),
-                line: format!("{} to {}", name_of(owner), self.servers[server].name),
-                unit: "s".into(),
-                count: lag.len(),
-                values: lag.chart_values(),
-            });
+            let line = format!("{} to {}", name_of(owner), self.servers[server].name);
+            out.histograms.extend(lag.histogram("replication-lag", &line));
         }
     }
 
@@ -250,7 +207,6 @@ impl Convergence {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::Suffix;
 
     fn at(secs: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(secs)
@@ -264,8 +220,7 @@ mod tests {
         assert!(c.agree(&[]));
         c.record_changed(0, 0xF00D, 1, at(10));
         assert!(!c.agree(&[]) && c.agree(&[1]));
-        let name = NetbiosName::new("FILES", Suffix::SERVER).expect("short enough");
-        c.version_assigned(Ipv4Addr::new(10, 0, 0, 1), name, 7, at(10));
+        c.version_assigned(Ipv4Addr::new(10, 0, 0, 1), 7, at(10));
         c.replica_applied(1, Ipv4Addr::new(10, 0, 0, 1), 7, at(40));
         c.record_changed(1, 0xF00D, 1, at(40));
         assert_eq!(c.agree_since(), Some(at(40)));

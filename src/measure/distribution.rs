@@ -1,6 +1,7 @@
 //! Distributions with fixed memory, exact to three digits.
 
-use crate::base::SimDuration;
+use super::result::Histogram;
+use crate::base::{SimDuration, SimTime};
 use hdrhistogram::Histogram as Hdr;
 
 /// How many quantiles stand for a distribution in a chart.
@@ -17,6 +18,12 @@ pub struct Distribution {
     unit: &'static str,
 }
 
+impl Default for Distribution {
+    fn default() -> Distribution {
+        Distribution::of_durations()
+    }
+}
+
 impl Distribution {
     /// Durations, recorded in nanoseconds at microsecond grain, shown in seconds.
     pub fn of_durations() -> Distribution {
@@ -26,6 +33,11 @@ impl Distribution {
     /// Adds a duration.
     pub fn record_duration(&mut self, d: SimDuration) {
         self.add(d.0 / 1000);
+    }
+
+    /// Adds the time since something began, if it has.
+    pub fn record_since(&mut self, began: Option<SimTime>, now: SimTime) {
+        began.into_iter().for_each(|began| self.record_duration(now.since(began)));
     }
 
     fn add(&mut self, value: u64) {
@@ -66,6 +78,12 @@ impl Distribution {
     /// The unit shown.
     pub fn unit(&self) -> &'static str {
         self.unit
+    }
+
+    /// As a line of a chart; `None` without values.
+    pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
+        let (chart, line, unit, count) = (chart.into(), line.into(), self.unit.into(), self.len());
+        (count > 0).then(|| Histogram { chart, line, unit, count, values: self.chart_values() })
     }
 
     /// The values a chart draws, ascending: all of them if few, quantiles if many.

@@ -53,6 +53,9 @@ pub enum Answer {
     RightlyAbsent,
 }
 
+/// How a look-up can come out that could have succeeded.
+pub const JUDGED: [Answer; 4] = [Answer::Right, Answer::Stale, Answer::Wrong, Answer::Failed];
+
 /// Number of kinds of answers.
 pub const ANSWERS: usize = 6;
 
@@ -210,13 +213,7 @@ impl Lookups {
 
     /// Right answers, slow ones included, among all that were judged and could have succeeded.
     pub fn success(&self) -> (u64, u64) {
-        let right = self.total(Answer::Right);
-        (
-            right,
-            [Answer::Stale, Answer::Wrong, Answer::Failed]
-                .iter()
-                .fold(right, |n, &a| n + self.total(a)),
-        )
+        (self.total(Answer::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
     }
 
     /// Pairs of client and target that still cannot resolve.
@@ -258,20 +255,8 @@ impl Lookups {
             &mut |w| w.answers[Answer::Right as usize] - w.slow,
             series,
         );
-        for (chart, line, values) in [
-            ("resolve-time", "all look-ups", &self.time),
-            ("unresolved-time", "client and name", &self.outages),
-        ] {
-            if !values.is_empty() {
-                histograms.push(Histogram {
-                    chart: chart.into(),
-                    line: line.into(),
-                    unit: "s".into(),
-                    count: values.len(),
-                    values: values.chart_values(),
-                });
-            }
-        }
+        histograms.extend(self.time.histogram("resolve-time", "all look-ups"));
+        histograms.extend(self.outages.histogram("unresolved-time", "client and name"));
     }
 
     fn line(
@@ -286,10 +271,7 @@ impl Lookups {
             let (mut right, mut judged) = (0u64, 0u64);
             for (_, w) in row.iter().enumerate().filter(|(site, _)| wanted(*site)) {
                 right += u64::from(good(w));
-                judged += [Answer::Right, Answer::Stale, Answer::Wrong, Answer::Failed]
-                    .iter()
-                    .map(|&a| u64::from(w.answers[a as usize]))
-                    .sum::<u64>();
+                judged += JUDGED.iter().map(|&a| u64::from(w.answers[a as usize])).sum::<u64>();
             }
             if judged > 0 {
                 let end = (index as u64 + 1) * self.window.0;

@@ -6,7 +6,7 @@
 //! would have failed, however rarely they ask. A right answer that a user had to wait for counts as long as
 //! it took. Seconds are counted once, also when look-ups of a client overlap, and end when the client does.
 //!
-//! *Lost registrations.* A host believes its server name (suffix 20) registered, and is up, but no WINS
+//! *Lost registrations.* A host believes its server name (suffix 20) registered, and is up, but no name
 //! server that runs has an active record of it with the host's address. While no server runs at all nothing
 //! counts as lost: that time is unresolved time, and what is left of the database is seen when one runs
 //! again. A name that is known again within [`LOST_AFTER`] was on its way.
@@ -47,9 +47,6 @@ struct Client {
 pub struct Losses {
     clients: BTreeMap<u32, Client>,
     unresolved: SimDuration,
-    /// Names that no server that runs knows, and since when.
-    unknown: BTreeMap<NetbiosName, SimTime>,
-    lost: u64,
 }
 
 impl Losses {
@@ -85,7 +82,31 @@ impl Losses {
         client.counted = client.counted.max(until);
     }
 
-    /// Whether no server that runs knows a live host's name, from now on.
+    /// The measures; what lasts at the `end` of the run is counted up to it. `stale` is how many answers
+    /// led nowhere.
+    pub fn measures(&self, end: SimTime, stale: u64) -> [Measure; 2] {
+        let open = self.clients.values().filter_map(|client| {
+            let since = client.failing?.max(client.counted);
+            Some(end.since(since))
+        });
+        let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
+        [
+            UNRESOLVED_TIME.count(&[], unresolved.as_secs_f64()),
+            STALE_ANSWERS.count(&[], stale as f64),
+        ]
+    }
+}
+
+/// Collects lost registrations.
+#[derive(Clone, Debug, Default)]
+pub struct LostNames {
+    /// Names that no server that runs knows, and since when.
+    unknown: BTreeMap<NetbiosName, SimTime>,
+    lost: u64,
+}
+
+impl LostNames {
+    /// Whether a server that runs knows a live host's name, from now on.
     pub fn known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
         if !known {
             self.unknown.entry(name).or_insert(now);
@@ -94,34 +115,10 @@ impl Losses {
         }
     }
 
-    /// The names that no server that runs knows at the moment.
-    pub fn unknown(&self) -> impl Iterator<Item = &NetbiosName> {
-        self.unknown.keys()
-    }
-
-    /// The measures; what lasts at the `end` of the run is counted up to it. `stale` is how many answers
-    /// led nowhere, `None` if nobody looked a name up; `servers` whether there is one to know names.
-    pub fn measures(
-        &self,
-        end: SimTime,
-        stale: Option<u64>,
-        servers: bool,
-        out: &mut Vec<Measure>,
-    ) {
-        let open = self.clients.values().filter_map(|client| {
-            let since = client.failing?.max(client.counted);
-            Some(end.since(since))
-        });
-        let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        let lost = self.unknown.values().filter(|since| end.since(**since) > LOST_AFTER).count();
-        if let Some(stale) = stale {
-            out.push(UNRESOLVED_TIME.count(&[], unresolved.as_secs_f64()));
-            out.push(STALE_ANSWERS.count(&[], stale as f64));
-        }
-        if servers {
-            let lost = self.lost + lost as u64;
-            out.push(LOST_REGISTRATIONS.count(&[], lost as f64));
-        }
+    /// How many there were, those that are lost at the `end` of the run included.
+    pub fn measure(&self, end: SimTime) -> Measure {
+        let open = self.unknown.values().filter(|since| end.since(**since) > LOST_AFTER).count();
+        LOST_REGISTRATIONS.count(&[], (self.lost + open as u64) as f64)
     }
 }
 
@@ -141,8 +138,7 @@ mod tests {
     }
 
     fn figure(losses: &Losses, end: u64, name: &str) -> f64 {
-        let mut out = Vec::new();
-        losses.measures(at(end), Some(0), true, &mut out);
+        let out = losses.measures(at(end), 0);
         out.iter().find(|m| m.name == name).expect("it is measured").max
     }
 
@@ -167,8 +163,8 @@ mod tests {
 
     #[test]
     fn a_name_is_lost_when_nobody_knows_it_for_a_minute() {
-        let mut losses = Losses::default();
-        let lost = |l: &Losses, end| figure(l, end, "loss.lost_registrations");
+        let mut losses = LostNames::default();
+        let lost = |l: &LostNames, end| l.measure(at(end)).max;
         let name = |text| NetbiosName::new(text, Suffix::SERVER).expect("short enough");
         losses.known(name("A"), false, at(0));
         losses.known(name("A"), false, at(30));

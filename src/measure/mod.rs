@@ -1,8 +1,6 @@
 //! What is observed and judged. Nothing here can influence a run: the world tells, this module listens.
 
 pub mod catalogue;
-pub mod clients;
-pub mod clusters;
 pub mod convergence;
 pub mod definition;
 pub mod distribution;
@@ -15,7 +13,6 @@ pub mod merge;
 pub mod network;
 mod result;
 pub mod sampled;
-pub mod servers;
 pub mod sweep;
 mod watcher;
 
@@ -23,4 +20,4 @@ pub use result::{
     By, ExpectationResult, Expected, FaultSpan, Histogram, Measure, NotableEvent, Note, PacketsHit,
     RunResult, Series, Verdict,
 };
-pub use watcher::Watcher;
+pub use watcher::{Counts, Heading, Readings, Watcher};

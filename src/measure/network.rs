@@ -1,8 +1,10 @@
-//! What went over the wires.
+//! What went over the wires, and into event logs.
 
 use super::definition::measures;
 
 measures! {
+    EVENTS = "events.ID", "1", Neither, Nothing,
+        "Entries with this number in the event logs of all hosts.";
     PACKETS = "net.packets", "packets", Neither, Nothing,
         "Packets handed to subnets and links: one that crosses a router counts on each of them.";
     BYTES = "net.bytes", "bytes", Neither, Nothing,

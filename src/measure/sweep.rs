@@ -4,10 +4,12 @@
 //! values, and that only for the first [`LINES_SEEDS_MAX`] seeds. Rows stand in the order of combination and
 //! seed, whoever ran them: shards of a sweep, merged, are the whole sweep.
 
+use super::catalogue;
+use super::definition::Definition;
 use super::result::{FaultSpan, RunResult, Verdict};
 use super::sampled::Sampled;
-use super::{catalogue, clusters};
 use crate::base::SimDuration;
+use crate::protocols::protocols;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -17,9 +19,6 @@ pub const LINES_SEEDS_MAX: u64 = 100;
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// What an assertion of the program that failed counts as.
 pub const PROGRAM: &str = "the program keeps its own invariants";
-/// What every run with a cluster is judged by beside the expectations of the file: a rule that is broken
-/// fails it.
-pub const CLUSTER_RULES: &str = "clusters keep their rules";
 
 /// Many runs of a scenario.
 #[derive(Clone, PartialEq, Debug)]
@@ -202,10 +201,12 @@ impl Sweep {
                 let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
                 let names = distinct(titles.iter().map(String::as_str));
                 let place = |name: &str| self.expectations.iter().position(|n| n == name);
-                let rules = place(CLUSTER_RULES).map(|id| id as u32);
-                let ruled =
-                    result.measures.iter().any(|m| clusters::BREACHES.parts(&m.name).is_some());
-                row.judged.extend(rules.filter(|_| ruled).map(|id| (id, Verdict::Pass)));
+                let has =
+                    |of: &Definition| result.measures.iter().any(|m| of.parts(&m.name).is_some());
+                let mut rules = protocols().filter_map(|protocol| protocol.watching.rules);
+                let rules = rules.find(|rules| has(rules.breaches));
+                let rules = rules.and_then(|rules| place(rules.title)).map(|id| id as u32);
+                row.judged.extend(rules.map(|id| (id, Verdict::Pass)));
                 for (name, e) in names.iter().zip(&result.expectations) {
                     let (id, detail) = match (place(name), rules) {
                         (Some(id), _) => (id as u32, e.detail.clone()),

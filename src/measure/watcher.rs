@@ -1,25 +1,85 @@
-//! Who watches a run for a protocol: told what its services tell, never looking into the world.
+//! Who measures a run for a protocol: fed by happenings that carry all it needs, and never given the world.
 
-use super::{Measure, Series};
+use super::definition::Definition;
+use super::{Histogram, Measure, Series};
 use crate::base::SimTime;
-use crate::sim::{HostId, What};
+use crate::sim::Happening;
 use std::any::Any;
+use std::collections::BTreeMap;
 
-/// Watches for one protocol.
-pub trait Watcher {
-    /// Something happened to a host. `told` is what a service told, if it was that. Returned is what the
-    /// timeline shall say of it.
-    fn happened(
-        &mut self,
-        at: SimTime,
-        host: HostId,
-        what: &What,
-        told: Option<&dyn Any>,
-    ) -> Option<String>;
+/// Measures for one protocol.
+pub trait Watcher: Any {
+    /// Something happened to a host. Returned is what the timeline shall say of it.
+    fn happened(&mut self, happening: &Happening<'_>) -> Option<String>;
 
-    /// The run is over: what it measured.
-    fn measures(&mut self, end: SimTime, out: &mut Vec<Measure>);
+    /// The run is over: what it measured, and what its charts draw. What still lasts counts up to the end.
+    fn end(&mut self, end: SimTime, out: &mut Readings);
 
-    /// What its charts draw.
-    fn charts(&self, _out: &mut Vec<Series>) {}
+    /// What it measured after the fault with this label, which ended then.
+    fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Measure> {
+        None
+    }
+}
+
+/// Where measures stand among the others: what people came for is shown first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Heading {
+    /// Whether names were found, and known everywhere.
+    Names,
+    /// What each fault did.
+    Faults,
+    /// What moved from host to host.
+    Failover,
+    /// What clients did.
+    Clients,
+    /// What servers did.
+    Servers,
+    /// Packets and addresses.
+    Network,
+}
+
+/// What was measured in a run.
+#[derive(Default, Debug)]
+pub struct Readings {
+    /// The measures.
+    pub measures: BTreeMap<Heading, Vec<Measure>>,
+    /// What charts draw over time.
+    pub series: Vec<Series>,
+    /// What they draw as distributions.
+    pub histograms: Vec<Histogram>,
+}
+
+impl Readings {
+    /// The measures under a heading.
+    pub fn under(&mut self, heading: Heading) -> &mut Vec<Measure> {
+        self.measures.entry(heading).or_default()
+    }
+
+    /// A line of a chart, each value of which holds until the next.
+    pub fn steps(&mut self, chart: &str, line: &str, unit: &str, points: Vec<(f64, f64)>) {
+        let (chart, line, unit) = (chart.into(), line.into(), unit.into());
+        self.series.push(Series { chart, line, unit, steps: true, points });
+    }
+}
+
+/// Measures that are plain counts, from 0.
+#[derive(Clone, Default, Debug)]
+pub struct Counts(Vec<(&'static Definition, u64)>);
+
+impl Counts {
+    /// Of those of a list that `counted` takes.
+    pub fn of(list: &[&'static Definition], counted: impl Fn(&Definition) -> bool) -> Counts {
+        Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
+    }
+
+    /// So many more of one of them.
+    pub fn add(&mut self, measure: &'static Definition, more: u64) {
+        let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, measure));
+        found.expect("what is counted is among the counts").1 += more;
+    }
+
+    /// The measures; `parts` as in [`Definition::count`].
+    pub fn measures(&self, parts: &[&str]) -> impl Iterator<Item = Measure> {
+        self.0.iter().map(move |(measure, n)| measure.count(parts, *n as f64))
+    }
 }

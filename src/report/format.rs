@@ -44,8 +44,7 @@ pub(super) fn date(days: u64) -> String {
 /// entry of the event log says what it means: `event 4224 (the database failed)`.
 pub(super) fn words(name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        let words = crate::sim::event_words(id, None);
-        return words.map_or(format!("event {id}"), |words| format!("event {id} ({words})"));
+        return catalogue::event_in_words(id);
     }
     name.replace(['.', '_', '-'], " ")
 }

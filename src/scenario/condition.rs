@@ -6,11 +6,12 @@ use super::explain::amounts::time;
 use super::facts::Facts;
 use super::plan::{HostRef, Plan};
 use super::step::Step;
+use super::witness::{Ended, Witness};
 use crate::base::{Odds, SimDuration, SimTime};
+use crate::measure::Watcher;
 use crate::measure::lookups::Answer;
-use crate::sim::{LookedUp, What, World};
-use std::any::{Any, TypeId};
-use std::net::Ipv4Addr;
+use crate::sim::{What, World};
+use std::any::Any;
 
 /// What must hold, or must not.
 pub struct Condition {
@@ -112,20 +113,6 @@ pub struct Stretch {
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
 }
 
-/// The end of a look-up.
-pub struct Ended<'a> {
-    /// Who asked.
-    pub client: HostRef,
-    /// When it ended.
-    pub at: SimTime,
-    /// What was asked for.
-    pub looked: &'a LookedUp,
-    /// The addresses that were found.
-    pub found: &'a [Ipv4Addr],
-    /// How it came out.
-    pub answer: Answer,
-}
-
 /// How things are, and what those who watch remember of how they were.
 #[derive(Copy, Clone)]
 pub struct View<'a> {
@@ -133,20 +120,18 @@ pub struct View<'a> {
     pub plan: &'a Plan,
     /// The world.
     pub world: &'a World,
-    /// Those who watch.
-    pub watched: &'a dyn Watched,
-}
-
-/// What those who watch a run remember, by type.
-pub trait Watched {
-    /// The one of this type.
-    fn part(&self, of: TypeId) -> Option<&dyn Any>;
+    /// Who says what is true.
+    pub witnesses: &'a [Box<dyn Witness>],
+    /// Who measures.
+    pub watchers: &'a [Box<dyn Watcher>],
 }
 
 impl<'a> View<'a> {
-    /// What is remembered of one type.
+    /// The witness or watcher of one type.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
-        self.watched.part(TypeId::of::<T>())?.downcast_ref()
+        let witnesses = self.witnesses.iter().map(|one| &**one as &dyn Any);
+        let watchers = self.watchers.iter().map(|one| &**one as &dyn Any);
+        witnesses.chain(watchers).find_map(|one| one.downcast_ref())
     }
 }
 

@@ -37,13 +37,13 @@ mod types;
 pub(crate) mod values;
 mod variants;
 mod vary;
+mod witness;
 mod word;
 mod workload;
 
 pub use cluster::{ClusterPlan, ClusterRef, SharedDiskPlan};
 pub(crate) use condition::{
-    Condition, Each, Ended, How, Measured, Stretch, Tally, View, Watched, grows_within, odd_one,
-    times_within,
+    Condition, Each, How, Measured, Stretch, Tally, View, grows_within, odd_one, times_within,
 };
 pub use diagnose::{Mistake, Mistakes, closing_line, nearest};
 pub use document::Span;
@@ -73,14 +73,15 @@ pub use schema::schema;
 pub(crate) use step::{Gone, Step};
 pub use step::{StepPlan, StepRef};
 
-pub(crate) use stage::{Asked, LATER, Lasting, Places, Stage, away};
+pub(crate) use stage::{LATER, Lasting, Places, Stage, away};
 pub use target::{Choose, HostTarget};
 pub(crate) use target::{JUDGED_NODES, NODES};
 pub use types::{KbPlan, VaryPlan, VaryValue};
 pub use vary::SMALL_PICK as SMALL;
-pub(crate) use word::Protocol;
+pub(crate) use witness::{Audience, Ended, Witness};
 pub(crate) use word::word;
 pub use word::{Of, Word};
+pub(crate) use word::{Protocol, Ruling, Watching};
 pub(crate) use workload::{Next, Probe, Source, Workload};
 pub use workload::{ProbePlan, WorkloadPlan, WorkloadRef};
 

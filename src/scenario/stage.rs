@@ -2,7 +2,6 @@
 //! next.
 
 use super::explain::hosts_in_words;
-use super::holders::LookupTarget;
 use super::plan::{HostRef, Plan};
 use super::step::StepRef;
 use super::target::{Choose, HostTarget};
@@ -35,23 +34,12 @@ pub struct Places {
     pub operator: ActorId,
 }
 
-/// Why a look-up was made.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Asked {
-    /// Who asked.
-    pub client: HostRef,
-    /// What for.
-    pub target: LookupTarget,
-}
-
 /// What lasts from one act to the next.
 pub struct Lasting {
     /// Where the parts of the plan are.
     pub places: Places,
     /// The run's chances.
     pub streams: Streams,
-    /// Look-ups whose answers are awaited.
-    pub asked: BTreeMap<u32, Asked>,
     next_request: u32,
     /// The step that is being made, and whose requests are answered later.
     stepping: Option<StepRef>,
@@ -254,7 +242,6 @@ impl Lasting {
         Lasting {
             places,
             streams,
-            asked: BTreeMap::new(),
             next_request: 1,
             stepping: None,
             asked_by: BTreeMap::new(),

@@ -9,10 +9,13 @@ use super::installed::Installed;
 use super::lower::Build;
 use super::plan::Plan;
 use super::step::Step;
+use super::witness::Witness;
 use super::workload::{Probe, Workload};
-use crate::measure::Watcher;
 use crate::measure::definition::Definition;
+use crate::measure::{Heading, Watcher};
+use crate::sim::LogEntry;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 /// A word, and what it comes to in a plan.
 pub struct Word<T: 'static> {
@@ -47,9 +50,7 @@ pub struct Protocol {
     /// Looks at the finished plan for what no single word can see.
     pub checks: &'static [fn(&mut Build<'_>)],
     /// Who watches a run for it.
-    pub watchers: &'static [fn(&Plan) -> Box<dyn Watcher>],
-    /// What they measure.
-    pub measures: &'static [&'static Definition],
+    pub watching: Watching,
 }
 
 impl Protocol {
@@ -65,8 +66,43 @@ impl Protocol {
         brings_address: |_| false,
         gives_out: |_| Vec::new(),
         checks: &[],
-        watchers: &[],
+        watching: Watching::NOTHING,
+    };
+}
+
+/// What a protocol brings to those who watch a run.
+pub struct Watching {
+    /// Who says what is true, in a run that needs it.
+    pub witness: fn(&Arc<Plan>) -> Option<Box<dyn Witness>>,
+    /// Who measures, in a run that has anything to measure.
+    pub watcher: fn(&Arc<Plan>) -> Option<Box<dyn Watcher>>,
+    /// What is measured.
+    pub measures: &'static [(Heading, &'static [&'static Definition])],
+    /// What its machines can write to event logs.
+    pub events: fn() -> Vec<LogEntry>,
+    /// What its witness judges every run by.
+    pub rules: Option<Ruling>,
+}
+
+/// Rules that hold beside the expectations of a file: one that is broken fails the run.
+#[derive(Copy, Clone)]
+pub struct Ruling {
+    /// What sweeps call them.
+    pub title: &'static str,
+    /// Whether a plan has anything that they are about.
+    pub apply_to: fn(&Plan) -> bool,
+    /// The measure that counts their breaches.
+    pub breaches: &'static Definition,
+}
+
+impl Watching {
+    /// Nobody watches.
+    pub const NOTHING: Watching = Watching {
+        witness: |_| None,
+        watcher: |_| None,
         measures: &[],
+        events: Vec::new,
+        rules: None,
     };
 }
 

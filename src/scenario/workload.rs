@@ -2,11 +2,11 @@
 //! measures.
 
 use super::facts::Facts;
-use super::holders::LookupTarget;
 use super::plan::{HostRef, Plan, index_type};
 use super::stage::Stage;
 use crate::base::{SimDuration, SimTime, Stream};
 use crate::sim::World;
+use crate::wire::NetbiosName;
 use std::any::Any;
 
 index_type!(
@@ -101,7 +101,7 @@ pub enum Source {
     /// From the look-ups by these hosts since the last time: how many succeeded.
     Successes(Vec<HostRef>),
     /// From a look-up that this host makes each time, past its cache: how long it takes.
-    Lookup(HostRef, LookupTarget),
+    Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut Stage<'_>) + Send + Sync>),
 }
 
 impl Probe {

@@ -2,7 +2,7 @@
 //! never sees the world.
 
 use super::disk::Drive;
-use super::happening::What;
+use super::happening::{News, What};
 use super::hardware::Hardware;
 use super::host::{HostId, Life};
 use super::kernel::Kernel;
@@ -120,22 +120,20 @@ impl Desk<'_> {
     }
 
     /// Tells those who watch.
-    pub fn tell(&mut self, what: What) {
+    pub fn tell(&mut self, what: What<'static>) {
         self.world.tell(self.h, what, self.sched);
     }
 
     /// Tells those who watch for this protocol.
-    pub fn tell_more(&mut self, what: impl Any) {
-        let place = self.world.told.len() as u32;
-        self.world.told.push(Box::new(what));
-        self.tell(What::Told(place));
+    pub fn tell_news(&mut self, news: impl News) {
+        self.world.happenings.tell(self.sched.now(), HostId(self.h as u32), news);
     }
 
     /// Keeps addresses for a happening that points at them.
     pub fn keep_addresses(&mut self, addresses: impl Iterator<Item = Ipv4Addr>) -> (u32, u32) {
-        let first = self.world.addresses.len() as u32;
-        self.world.addresses.extend(addresses);
-        (first, self.world.addresses.len() as u32)
+        let first = self.world.happenings.addresses.len() as u32;
+        self.world.happenings.addresses.extend(addresses);
+        (first, self.world.happenings.addresses.len() as u32)
     }
 
     /// Tells the other services of the host, as soon as this one is done.

@@ -1,78 +1,38 @@
 //! What a world tells those who watch: plain data, in the order in which it happened. Telling changes
-//! nothing.
+//! nothing. What only one protocol knows of is its [`News`].
 
 use super::host::{Death, HostId};
 use super::shared::Violation;
-use crate::base::{SimTime, hash_bytes};
-use crate::cluster::{self, HaltReason, ResourceId};
-use crate::nbt::{Answered, NameKind as NbtKind, NameState};
-use crate::registry::KeyPath;
-use crate::wins::{About, NameKind, NameRecord, Observation, RecordState};
+use crate::base::SimTime;
 use crate::wire::NetbiosName;
+use std::any::{Any, TypeId};
+use std::fmt::Debug;
 use std::net::Ipv4Addr;
 
 /// Something that happened to a host.
-#[derive(Copy, Clone, PartialEq, Debug)]
-pub struct Happening {
+#[derive(Copy, Clone, Debug)]
+pub struct Happening<'a> {
     /// When.
     pub at: SimTime,
     /// To whom.
     pub host: HostId,
     /// What.
-    pub what: What,
+    pub what: What<'a>,
 }
 
 /// What happened.
-#[derive(Copy, Clone, PartialEq, Debug)]
-pub enum What {
+#[derive(Copy, Clone, Debug)]
+pub enum What<'a> {
     /// The host's services run.
     Up,
     /// The host is gone.
     Down(Death),
     /// The host has another address.
     Moved,
-    /// A look-up ended.
-    LookedUp(LookedUp),
-    /// A local name changed its state.
-    Name {
-        /// The name.
-        name: NetbiosName,
-        /// Unique or group.
-        kind: NbtKind,
-        /// Its state from now on.
-        state: NameState,
-    },
-    /// The client uses another name server.
-    ServerSwitched {
-        /// The server until now.
-        from: Ipv4Addr,
-        /// The server from now on.
-        to: Ipv4Addr,
-    },
     /// The host's event log got an entry.
-    Logged {
-        /// The event's number.
-        id: u16,
-        /// The name and the machine it is about, if any.
-        about: About,
-    },
-    /// The WINS service runs: its database is open.
-    WinsUp,
-    /// The WINS service has stopped.
-    WinsDown,
-    /// The WINS machine tells something.
-    Wins(Observation),
-    /// A record in a server's database may look different from outside than before.
-    Record {
-        /// The name.
-        name: NetbiosName,
-        /// How it looks.
-        looks: RecordLook,
-    },
+    Logged(LogEntry),
     /// A request found the server's queue full and was dropped.
     QueueFull,
-    /// A commit became durable.
-    Committed,
     /// A service or program of the host runs, or does not any more.
     Program {
         /// Its place in the host's list.
@@ -82,42 +42,6 @@ pub enum What {
     },
     /// The host's registry was changed.
     Registry,
-    /// The cluster service was started.
-    ClusterUp,
-    /// The cluster service has ended: by itself for this reason, or because it was told or killed.
-    ClusterDown(Option<HaltReason>),
-    /// The cluster service tells something.
-    Cluster(cluster::Observation),
-    /// The cluster service has answered a request.
-    ClusterAnswer {
-        /// The request's number.
-        request: u32,
-        /// The Windows error; `None` if it was done.
-        error: Option<u32>,
-    },
-    /// Code of a resource runs on the host, or does not any more.
-    ResourceRuns {
-        /// Which.
-        resource: ResourceId,
-        /// Whether it runs.
-        runs: bool,
-    },
-    /// The code of a resource has failed.
-    ResourceError {
-        /// Which.
-        resource: ResourceId,
-        /// The Windows error; 0 if there is none.
-        error: u32,
-    },
-    /// Something happened to a registry key that the cluster service watches, saves or restores.
-    Key {
-        /// The key: [`key_number`].
-        key: u64,
-        /// What.
-        event: KeyEvent,
-        /// Of the subtree as it is now.
-        digest: u64,
-    },
     /// The host has reset a shared bus.
     BusReset {
         /// Reservations it dropped.
@@ -132,127 +56,131 @@ pub enum What {
         /// The check's exit number (Q265533).
         status: u32,
     },
-    /// A service tells something that its own protocol knows: in [`super::World::told`], at this place.
-    Told(u32),
     /// The host wrote where it must not.
     Violated(Violation),
+    /// Something that its own protocol knows, and its type, which everybody asks for: see [`What::news`].
+    Told(TypeId, &'a dyn News),
 }
 
-/// What happened to a registry key of a cluster's resource.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum KeyEvent {
-    /// Its content was changed while it was watched.
-    Changed,
-    /// It was read for its save.
-    Saved,
-    /// It could not be: it is not there, or closed to the service. The file keeps what it has.
-    NotSaved,
-    /// It was restored.
-    Restored,
-    /// It could not be restored: it is as it was.
-    NotRestored,
-    /// It could not be restored, and is not as it was.
-    Spoilt,
-    /// It is watched from now on.
-    Watched,
-    /// It is watched no more.
-    Unwatched,
+/// What a protocol tells those who watch for it.
+pub trait News: Any + Debug {
+    /// Whether a role that scenarios name hosts by, such as the owner of a group, may be another host's now.
+    fn moves_roles(&self) -> bool {
+        false
+    }
 }
 
-/// A number for a key, the same for the same key in every spelling.
-pub fn key_number(key: &KeyPath) -> u64 {
-    hash_bytes(key.as_str().to_lowercase().as_bytes())
+impl<'a> What<'a> {
+    /// This is told.
+    pub fn told<T: News>(news: &'a T) -> What<'a> {
+        What::Told(TypeId::of::<T>(), news)
+    }
+
+    /// What is told, if it is of this type.
+    pub fn news<T: News>(&self) -> Option<&'a T> {
+        match *self {
+            What::Told(of, news) if of == TypeId::of::<T>() => (news as &dyn Any).downcast_ref(),
+            _ => None,
+        }
+    }
+
+    /// See [`News::moves_roles`].
+    pub fn moves_roles(&self) -> bool {
+        matches!(self, What::Told(_, news) if news.moves_roles())
+    }
 }
 
-/// The end of a look-up.
-#[derive(Copy, Clone, PartialEq, Debug)]
-pub struct LookedUp {
-    /// The number it was started with.
-    pub request: u32,
-    /// The name.
-    pub name: NetbiosName,
-    /// When it began.
-    pub started: SimTime,
-    /// The addresses, as a range of [`super::World::addresses`]; empty when nobody knows the name.
-    pub addresses: (u32, u32),
-    /// Whether it is a group.
-    pub group: bool,
-    /// Who answered, or was asked last.
-    pub source: Answered,
-}
-
-/// A record as a client would see it.
+/// An entry of an event log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum RecordLook {
-    /// It would be answered; the number stands for name, kind and addresses.
-    Active(u64),
-    /// Its own server has released it, and partners cannot know (MS-WINSRA 3.2.5.1): the number is what
-    /// it was while active.
-    Released(u64),
-    /// Nobody would be told of it.
-    Gone,
+pub struct LogEntry {
+    /// The event's number.
+    pub id: u16,
+    /// What it says.
+    pub words: &'static str,
+    /// The name it is about.
+    pub name: Option<NetbiosName>,
+    /// The machine it is about.
+    pub peer: Option<Ipv4Addr>,
+    /// Whether each one is news. A busy server logs the same thousands of times: once a partner is enough.
+    pub is_rare: bool,
 }
 
-impl RecordLook {
-    /// How this record looks.
-    pub fn of(record: Option<&NameRecord>) -> RecordLook {
-        let Some(record) = record else { return RecordLook::Gone };
-        match record.state {
-            RecordState::Released => RecordLook::Released(fingerprint(record)),
-            RecordState::Tombstone => RecordLook::Gone,
-            RecordState::Active => RecordLook::Active(fingerprint(record)),
-        }
+impl LogEntry {
+    /// One about the host as a whole.
+    pub const fn new(id: u16, words: &'static str) -> LogEntry {
+        LogEntry { id, words, name: None, peer: None, is_rare: false }
     }
 }
 
-/// A number for name, kind and addresses together, so mixed that the exclusive or of many records tells
-/// any two databases apart.
-fn fingerprint(record: &NameRecord) -> u64 {
-    // Members are combined without regard to order: it differs between servers (Q167365).
-    let addresses = match record.kind {
-        NameKind::Group => 0,
-        _ => record.addresses().fold(0u64, |sum, a| sum.wrapping_add(hash_bytes(&a.octets()))),
-    };
-    let mut bytes = [0u8; 40];
-    bytes[..16].copy_from_slice(record.name.as_bytes());
-    bytes[16..24].copy_from_slice(&hash_bytes(record.scope.as_bytes()).to_le_bytes());
-    bytes[24..32].copy_from_slice(&(record.kind as u64).to_le_bytes());
-    bytes[32..].copy_from_slice(&addresses.to_le_bytes());
-    hash_bytes(&bytes)
+/// What happened since the list was last cleared. News lies on a shelf for each type, so that telling
+/// allocates nothing once the shelves have grown.
+#[derive(Default, Debug)]
+pub struct Happenings {
+    list: Vec<(SimTime, HostId, Entered)>,
+    shelves: Vec<(TypeId, Box<dyn Shelf>)>,
+    /// Addresses that news points at.
+    pub addresses: Vec<Ipv4Addr>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::base::WallTime;
-    use crate::wins::{Member, Origin, Owner, VersionId};
+#[derive(Debug)]
+enum Entered {
+    Plain(What<'static>),
+    Shelved { shelf: usize, place: usize },
+}
 
-    fn look(name: &str, last: u8) -> u64 {
-        let address = Ipv4Addr::new(10, 0, 0, last);
-        let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
-        let name = name.parse().expect("a name");
-        let stamp = WallTime::NEVER;
-        let record = NameRecord {
-            name,
-            scope: Default::default(),
-            kind: NameKind::Unique,
-            state: RecordState::Active,
-            origin: Origin::Dynamic,
-            owner,
-            version: VersionId(1),
-            members: [Member { address, owner, stamp }].into_iter().collect(),
-            stamp,
-            node_type: Default::default(),
-        };
-        match RecordLook::of(Some(&record)) {
-            RecordLook::Active(look) => look,
-            other => panic!("{other:?}"),
-        }
+trait Shelf: Any + Debug {
+    fn at(&self, place: usize) -> &dyn News;
+    fn empty(&mut self);
+}
+
+impl<T: News> Shelf for Vec<T> {
+    fn at(&self, place: usize) -> &dyn News {
+        &self[place]
     }
 
-    #[test]
-    fn names_that_swap_or_share_their_addresses_do_not_cancel_out() {
-        assert_ne!(look("A", 5) ^ look("B", 6), look("A", 6) ^ look("B", 5));
-        assert_ne!(look("A", 5) ^ look("B", 5), look("A", 6) ^ look("B", 6));
+    fn empty(&mut self) {
+        self.clear();
+    }
+}
+
+impl Happenings {
+    pub(super) fn push(&mut self, at: SimTime, host: HostId, what: What<'static>) {
+        self.list.push((at, host, Entered::Plain(what)));
+    }
+
+    /// Adds what a protocol tells of a host.
+    pub fn tell<T: News>(&mut self, at: SimTime, host: HostId, news: T) {
+        let shelf = self.shelves.iter().position(|(of, _)| *of == TypeId::of::<T>());
+        let shelf = shelf.unwrap_or_else(|| {
+            self.shelves.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
+            self.shelves.len() - 1
+        });
+        let all: &mut dyn Any = &mut *self.shelves[shelf].1;
+        let all: &mut Vec<T> = all.downcast_mut().expect("it was found, or made, for these");
+        self.list.push((at, host, Entered::Shelved { shelf, place: all.len() }));
+        all.push(news);
+    }
+
+    /// All of them, in order.
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = Happening<'_>> {
+        self.list.iter().map(|&(at, host, ref entered)| match *entered {
+            Entered::Plain(what) => Happening { at, host, what },
+            Entered::Shelved { shelf, place } => {
+                let (of, shelf) = &self.shelves[shelf];
+                Happening { at, host, what: What::Told(*of, shelf.at(place)) }
+            }
+        })
+    }
+
+    /// Whether nothing has happened.
+    pub fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    /// Forgets them.
+    pub fn clear(&mut self) {
+        self.list.clear();
+        self.addresses.clear();
+        self.shelves.iter_mut().for_each(|(_, shelf)| shelf.empty());
     }
 }

@@ -50,6 +50,16 @@ pub enum Death {
 }
 
 impl Death {
+    /// What is said of the host.
+    pub const fn words(self) -> &'static str {
+        match self {
+            Death::PowerCut => "loses power",
+            Death::Wipe => "loses its disk",
+            Death::Crash => "crashes",
+            Death::ShutDown => "is shut down",
+        }
+    }
+
     /// What it does to a disk.
     pub(super) fn loss(self) -> Option<DiskLoss> {
         match self {

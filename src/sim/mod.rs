@@ -9,7 +9,6 @@ pub mod shared;
 pub mod trace;
 
 mod desk;
-mod event_words;
 mod happening;
 mod hardware;
 mod host;
@@ -23,13 +22,13 @@ mod waiting;
 mod world;
 
 pub use desk::{Adapter, Desk};
-pub use event_words::{event_words, logged_events};
-pub use happening::{Happening, KeyEvent, LookedUp, RecordLook, What, key_number};
+pub use happening::{Happening, Happenings, LogEntry, News, What};
 pub use hardware::{Hardware, HardwareSpec};
 pub use host::{BootTime, Death, Host, HostId, Life, PARKED_MAX};
 pub use ports::{Concerns, Ear, ReadTopic, Topic};
 pub use service::{Heard, NameIs, Notice, Place, Service, StreamNews};
 pub use sharing::BusSpec;
+pub use sharing::LOST_DELAYED_WRITE;
 pub use system::{
     AdapterSpec, Hives, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart,
     SystemSpec, same_program,

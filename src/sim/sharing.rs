@@ -4,7 +4,7 @@
 
 use super::desk::Desk;
 use super::disk::{Disk, DiskLease};
-use super::happening::What;
+use super::happening::{LogEntry, What};
 use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::shared::{
@@ -19,7 +19,8 @@ use std::net::Ipv4Addr;
 /// What a program writes into a file at once: a sector.
 const RECORD: usize = 512;
 /// Event 26: a delayed write was lost.
-const LOST_DELAYED_WRITE: u16 = 26;
+pub const LOST_DELAYED_WRITE: LogEntry =
+    LogEntry::new(26, "a delayed write to a shared disk was lost");
 
 /// A bus between hosts.
 #[derive(Clone, Debug)]
@@ -157,7 +158,7 @@ impl World {
                 BusHappening::Reset { by, dropped } => (by, What::BusReset { dropped, is_fault }),
                 BusHappening::ReservationLost { node, .. } => (node, What::ReservationLost),
                 BusHappening::LostDelayedWrite { node, .. } => {
-                    (node, What::Logged { id: LOST_DELAYED_WRITE, about: Default::default() })
+                    (node, What::Logged(LOST_DELAYED_WRITE))
                 }
                 BusHappening::Checked { node, status } => {
                     (node, What::VolumeChecked { status: status.code() })

@@ -6,7 +6,7 @@
 
 use super::cpu::Work;
 use super::desk::{Adapter, Desk, news_of};
-use super::happening::{Happening, What};
+use super::happening::{Happenings, What};
 use super::hardware::{Hardware, HardwareSpec};
 use super::host::{Host, HostId, Life, PARKED_MAX, Seat};
 use super::kernel::Kernel;
@@ -74,11 +74,7 @@ pub struct World {
     /// The network.
     pub net: Network,
     /// What happened since the list was last cleared, in order.
-    pub happenings: Vec<Happening>,
-    /// Addresses that happenings point at; cleared together with them.
-    pub addresses: Vec<Ipv4Addr>,
-    /// What protocols tell those who watch for them; cleared together with the happenings that point at it.
-    pub told: Vec<Box<dyn Any>>,
+    pub happenings: Happenings,
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<JoinedBus>,
     pub(super) streams: Streams,
@@ -99,9 +95,7 @@ impl World {
     pub fn new(net: Network, streams: Streams) -> World {
         World {
             net,
-            happenings: Vec::new(),
-            addresses: Vec::new(),
-            told: Vec::new(),
+            happenings: Happenings::default(),
             hosts: Vec::new(),
             buses: Vec::new(),
             streams,
@@ -201,8 +195,8 @@ impl World {
         Now { time, wall: self.hosts[h].clock.wall(time) }
     }
 
-    pub(super) fn tell(&mut self, h: usize, what: What, sched: &Kernel) {
-        self.happenings.push(Happening { at: sched.now(), host: HostId(h as u32), what });
+    pub(super) fn tell(&mut self, h: usize, what: What<'static>, sched: &Kernel) {
+        self.happenings.push(sched.now(), HostId(h as u32), what);
     }
 
     /// The adapter from which a host sends to an address: the one on that subnet, or the first from which a

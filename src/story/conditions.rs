@@ -1,5 +1,6 @@
 //! What must hold of hosts whatever protocols run: measures, events, registries, services.
 
+use crate::measure::catalogue;
 use crate::registry::{KeyPath, Value as Data};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table};
@@ -9,7 +10,7 @@ use crate::scenario::{
     Build, Choose, Condition, Edits, HostRef, How, JUDGED_NODES, Plan, View, Word, amounts,
     data_of, odd_one, value_name, word,
 };
-use crate::sim::{Host, ProgramState, What, World, event_words, logged_events};
+use crate::sim::{Host, ProgramState, What, World};
 
 /// Of hosts and of the whole run.
 pub static CONDITIONS: &[Word<Condition>] = &[
@@ -34,10 +35,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 Some(node) => build.host_set(node),
                 None => all(),
             };
-            let words = u16::try_from(id).ok().and_then(|id| event_words(id, None));
-            let words = words.map_or(String::new(), |words| format!(" ({words})"));
             let on = build.words().hosts(&hosts);
-            let says = format!("event {id}{words} is logged on one of {on}");
+            let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id));
             Some(Condition::new(says, hosts.clone(), How::Event(hosts, id)))
         },
     ),
@@ -62,8 +61,8 @@ pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
             let says = format!("{program} runs on {}", build.words().target(&hosts));
             let (same, name) = (hosts.clone(), program.clone());
             let concerns = |what: &What| {
-                let told = matches!(what, What::Program { .. } | What::Cluster(_));
-                told || matches!(what, What::ClusterDown(_) | What::Up | What::Down(_))
+                matches!(what, What::Program { .. } | What::Up | What::Down(_))
+                    || what.moves_roles()
             };
             let about = hosts.hosts.clone();
             let now = move |view: &View<'_>| same.each_now(view.world, |host| runs(host, &name));
@@ -115,13 +114,13 @@ static SERVICE_RUNS: Spec = spec(
 /// Complains of a number that stands for nothing any machine here writes: whatever is expected of it is
 /// empty.
 fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Node) {
-    let all = logged_events();
-    if all.iter().any(|&known| u32::from(known) == id) {
+    let all = catalogue::events();
+    if all.iter().any(|known| u32::from(known.id) == id) {
         return;
     }
-    let above = all.partition_point(|&known| u32::from(known) < id);
+    let above = all.partition_point(|known| u32::from(known.id) < id);
     let near = &all[above.saturating_sub(1)..(above + 1).min(all.len())];
-    let near: Vec<String> = near.iter().map(|id| id.to_string()).collect();
+    let near: Vec<String> = near.iter().map(|known| known.id.to_string()).collect();
     let mistake = Mistake::new(node.span, format!("no machine here ever logs event {id}"));
     build.out.add(mistake.hint(format!("the nearest it knows: {}", near.join(" and "))));
 }
@@ -173,7 +172,7 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let moves = hosts.choose != Choose::All;
     let concerns = move |what: &What| {
         let told = matches!(what, What::Up | What::Down(_) | What::Registry);
-        told || moves && matches!(what, What::Cluster(_) | What::ClusterDown(_))
+        told || moves && what.moves_roles()
     };
     let (about, same) = (hosts.hosts.clone(), hosts.clone());
     let (key, name) = (path.clone(), value.clone());

@@ -39,7 +39,7 @@ mod server;
 mod statics;
 mod store;
 mod versions;
-pub(crate) mod world;
+pub mod world;
 
 pub use self::burst::{Admission, BurstGate};
 pub use self::core::{

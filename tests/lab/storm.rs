@@ -12,7 +12,8 @@ use winstorm::net::{
 use winstorm::sim::cpu::CpuConfig;
 use winstorm::sim::disk::DiskParams;
 use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::{DIRECTOR_EVENT, HardwareSpec, HostId, HostSpec, What, World};
+use winstorm::sim::{DIRECTOR_EVENT, HardwareSpec, HostId, HostSpec, World};
+use winstorm::wins::world::WinsNews;
 use winstorm::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
 };
@@ -123,18 +124,17 @@ impl kernel::World for Rig {
         if self.world.on_event(event, kernel).is_some() {
             self.volley(kernel);
         }
-        for happening in &self.world.happenings {
-            match happening.what {
-                What::Wins(Observation::Answered { positive, .. }) => {
+        for happening in self.world.happenings.iter() {
+            match happening.what.news() {
+                Some(&WinsNews::Observed(Observation::Answered { positive, .. })) => {
                     self.answered += 1;
                     self.positive += u64::from(positive);
                 }
-                What::Committed => self.commits += 1,
+                Some(WinsNews::Committed) => self.commits += 1,
                 _ => {}
             }
         }
         self.world.happenings.clear();
-        self.world.addresses.clear();
     }
 }
 

@@ -5,6 +5,7 @@ use crate::cluster_support::{
     wins,
 };
 use winstorm::base::SimDuration;
+use winstorm::cluster::world::ClusterNews;
 use winstorm::cluster::world::{ClusterWorld, ClusteredHost};
 use winstorm::cluster::{
     ClusterProfile, Control, GroupId, NodeId, Observation, ResourceId, ResourceState,
@@ -15,14 +16,16 @@ use winstorm::sim::{Death, HostId, What};
 /// How long a resource was not online after the last time it was, at most.
 fn downtime(lab: &Lab, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
-    for happening in &lab.inner.happened {
-        match happening.what {
-            What::ResourceRuns { resource: r, runs: false } if r == resource => {
+    for happening in lab.inner.world.happenings.iter() {
+        let Some(news) = happening.what.news() else { continue };
+        match *news {
+            ClusterNews::ResourceRuns { resource: r, runs: false } if r == resource => {
                 down = down.or(Some(happening.at));
             }
-            What::Cluster(Observation::Resource { resource: r, state: ResourceState::Online })
-                if r == resource =>
-            {
+            ClusterNews::Observed(Observation::Resource {
+                resource: r,
+                state: ResourceState::Online,
+            }) if r == resource => {
                 if let Some(since) = down.take() {
                     longest = longest.max(happening.at.since(since));
                 }
@@ -139,10 +142,15 @@ fn a_clustered_wins_knows_its_clients_after_a_failover() {
 fn four_nodes_run_a_hundred_resources_for_two_hours() {
     let mut lab = Lab::up(large(25), 8);
     assert!(lab.all_online(), "{}", lab.history());
-    lab.inner.happened.clear();
+    lab.inner.world.happenings.clear();
     lab.run_for(2 * 3600);
     assert!(lab.all_online());
-    let failures = lab.inner.happened.iter().filter(|h| matches!(h.what, What::ClusterDown(_)));
+    let failures = lab
+        .inner
+        .world
+        .happenings
+        .iter()
+        .filter(|h| matches!(h.what.news(), Some(ClusterNews::Down(_))));
     assert_eq!(failures.count(), 0);
 }
 
@@ -184,12 +192,12 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         assert!(found.len() == 1 && found[0].eq_ignore_ascii_case(&file), "{found:?}");
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [1, 1]);
         // While it is online it cannot be deleted, and nothing of it goes.
-        let from = lab.inner.happened.len();
+        let from = lab.inner.world.happenings.iter().len();
         lab.ask(asked, Control::DeleteResource(APP));
         lab.run_for(10);
         assert_eq!((listed(&lab, 0), checkpoint_files(&lab).len()), (1, 1));
-        let refused = lab.inner.happened[from..].iter().any(|happening| {
-            matches!(happening.what, What::ClusterAnswer { error: Some(5019), .. })
+        let refused = lab.inner.world.happenings.iter().skip(from).any(|happening| {
+            matches!(happening.what.news(), Some(ClusterNews::Answer { error: Some(5019), .. }))
         });
         assert!(refused && lab.state(APP) == ResourceState::Online, "asked of node {}", asked + 1);
         lab.ask(asked, Control::OfflineResource(APP));
@@ -211,10 +219,16 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
 /// Entries of event logs from here on, of either node.
 fn logged(lab: &Lab, from: usize) -> Vec<u16> {
     let of = |what: &What| match what {
-        What::Logged { id, .. } => Some(*id),
+        What::Logged(entry) => Some(entry.id),
         _ => None,
     };
-    lab.inner.happened[from..].iter().filter_map(|happening| of(&happening.what)).collect()
+    lab.inner
+        .world
+        .happenings
+        .iter()
+        .skip(from)
+        .filter_map(|happening| of(&happening.what))
+        .collect()
 }
 
 /// What the event logs say of a data disk to which this was done while its group was offline.
@@ -223,7 +237,7 @@ fn mount_after(harm: impl Fn(&mut Lab, Signature)) -> (Vec<u16>, bool) {
     lab.ask(0, Control::OfflineGroup(APP_GROUP));
     lab.run_for(30);
     harm(&mut lab, Signature(0xB0));
-    let from = lab.inner.happened.len();
+    let from = lab.inner.world.happenings.iter().len();
     lab.ask(0, Control::OnlineGroup(APP_GROUP));
     lab.run_for(240);
     let about_disks = |id: &u16| [1034, 1035, 1036, 1038, 1066].contains(id);

@@ -47,15 +47,12 @@ pub struct Lab {
 /// The world, as the event loop sees it.
 pub struct Inner {
     pub world: World,
-    pub happened: Vec<Happening>,
 }
 
 impl kernel::World for Inner {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let left = self.world.on_event(event, kernel);
         assert!(left.is_none(), "nobody directs this world: {left:?}");
-        self.happened.append(&mut self.world.happenings);
-        self.world.addresses.clear();
     }
 }
 
@@ -304,7 +301,7 @@ impl Lab {
             install_clustered_wins(&mut world, HostId(node as u32), &path, wins, &mut kernel);
         }
         world.add_cluster(spec, bus, &mut kernel);
-        Lab { kernel, inner: Inner { world, happened: Vec::new() } }
+        Lab { kernel, inner: Inner { world } }
     }
 
     /// The same, with the nodes switched on one after the other, and time to come up.
@@ -343,7 +340,6 @@ impl Lab {
     pub fn act(&mut self, host: u32, act: impl FnOnce(&mut World, &mut Kernel)) {
         self.kernel.set_lane(ActorId(host));
         act(&mut self.inner.world, &mut self.kernel);
-        self.inner.happened.append(&mut self.inner.world.happenings);
     }
 
     /// Asks the service on a node for something.
@@ -386,9 +382,9 @@ impl Lab {
     pub fn history(&self) -> String {
         use winstorm::sim::What;
         let mut lines = String::new();
-        for Happening { at, host, what } in &self.inner.happened {
+        for Happening { at, host, what } in self.inner.world.happenings.iter() {
             let told = match what {
-                What::Name { .. } | What::Program { .. } | What::Key { .. } => continue,
+                What::Told(_, news) => format!("{news:?}"),
                 what => format!("{what:?}"),
             };
             lines += &format!("{at} node {} {told}\n", host.0 + 1);

@@ -308,18 +308,15 @@ fn modules_use_only_what_stands_before_them() {
 
 /// Folders that are to know no protocol by name, and how many of their files still name which: a protocol
 /// that comes brings a folder and a line of the list, and opens nothing here. The numbers may only fall.
-const STILL_NAMED: [(&str, &str, usize); 11] = [
-    ("explore", "cluster", 6),
+const STILL_NAMED: [(&str, &str, usize); 8] = [
+    ("explore", "cluster", 1),
     ("explore", "nameserver", 2),
-    ("explore", "nbt", 5),
-    ("explore", "wins", 4),
+    ("explore", "nbt", 1),
+    ("explore", "wins", 1),
     ("scenario", "cluster", 13),
     ("scenario", "nameserver", 1),
     ("scenario", "nbt", 4),
     ("scenario", "wins", 6),
-    ("sim", "cluster", 2),
-    ("sim", "nbt", 1),
-    ("sim", "wins", 2),
 ];
 
 #[test]

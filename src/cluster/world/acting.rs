@@ -3,13 +3,13 @@
 use super::answers::{Answer, Due, FileOutcome};
 use super::service::{ClusterHost, OWN_REQUEST};
 use crate::base::{Machine, Outbox};
+use crate::cluster::world::news::{ClusterNews, entry};
 use crate::cluster::{
     ClusterEvent, ClusterInput, ClusterOutput, FileResult, Observation, PORT, Part, RegistryReply,
     ResourceCall, ResourceId, ResourceState, Ticket,
 };
 use crate::net::PacketHeader;
-use crate::sim::{Desk, What};
-use crate::wins::About;
+use crate::sim::{Desk, LogEntry, What};
 use std::net::SocketAddrV4;
 
 /// Answers in a row without time passing; more is a machine that asks for ever.
@@ -53,13 +53,13 @@ impl ClusterHost {
                         }
                         _ => None,
                     };
-                    let about = About { name, peer: None };
-                    desk.tell(What::Logged { id: event.id(), about });
+                    let entry = LogEntry { name, is_rare: name.is_some(), ..entry(event.id()) };
+                    desk.tell(What::Logged(entry));
                 }
                 ClusterOutput::Answer { request, result } => {
                     let error = result.err().map(|error| error.0);
                     if request != OWN_REQUEST {
-                        desk.tell(What::ClusterAnswer { request, error });
+                        desk.tell_news(ClusterNews::Answer { request, error });
                     }
                 }
                 ClusterOutput::Halted(why) => end = Some(Some(why)),
@@ -101,7 +101,7 @@ impl ClusterHost {
             Observation::Applied { digest, .. } => desk.fold(digest),
             _ => {}
         }
-        desk.tell(What::Cluster(observation));
+        desk.tell_news(ClusterNews::Observed(observation));
     }
 
     /// Passes on what the service waits for, until there is nothing more. While it stands still only its disk

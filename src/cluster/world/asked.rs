@@ -29,7 +29,7 @@ pub trait ClusterWorld {
     /// The clusters, in order.
     fn clusters(&self) -> &[ClusterSite];
     /// An administrator asks the service on a node for something: answered by
-    /// [`What::ClusterAnswer`](crate::sim::What::ClusterAnswer). Whether there is one to ask.
+    /// [`ClusterNews::Answer`](super::ClusterNews::Answer). Whether there is one to ask.
     fn ask_cluster(
         &mut self,
         id: HostId,

@@ -4,6 +4,7 @@ use super::now::{group_online, name_of, resource, state_of};
 use super::watch::{ClusterWatch, Loss, SiteWatch};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost, only_named};
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{GroupId, NodeId, ResourceId, ResourceState};
 use crate::measure::figures::so_many;
 use crate::registry::{Caller, EVERYONE, KeyPath};
@@ -144,8 +145,9 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("{what} of {whose} is saved as its owner has it");
             let about = build.plan.clusters[cluster.index()].hosts.clone();
             let concerns = |what: &What| {
-                let told = matches!(what, What::Registry | What::Key { .. } | What::Cluster(_));
-                told || matches!(what, What::ClusterDown(_) | What::Up | What::Down(_))
+                let key = matches!(what.news(), Some(ClusterNews::Key { .. }));
+                key || what.moves_roles()
+                    || matches!(what, What::Registry | What::Up | What::Down(_))
             };
             let now = move |view: &View<'_>| {
                 let site = &view.world.clusters()[cluster.index()];
@@ -318,7 +320,7 @@ fn level(
 ) -> Condition {
     let about = build.plan.clusters[cluster.index()].hosts.clone();
     let concerns = |what: &What| {
-        let service = matches!(what, What::Cluster(_) | What::ClusterUp | What::ClusterDown(_));
+        let service = what.moves_roles() || what.news() == Some(&ClusterNews::Up);
         service || matches!(what, What::Up | What::Down(_))
     };
     let site = cluster.index();

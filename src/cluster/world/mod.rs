@@ -7,6 +7,8 @@ mod asked;
 mod conditions;
 mod configuration;
 mod faults;
+pub mod measures;
+mod news;
 pub(crate) mod now;
 mod registry;
 mod repairs;
@@ -20,18 +22,32 @@ pub(crate) mod watch;
 pub(crate) mod words;
 
 pub use asked::{ClusterWorld, ClusteredHost};
+pub use news::{ClusterNews, KeyEvent, key_number};
 pub use service::{CLUSTER_KEY, ClusterHost};
 pub use site::{ClusterSite, ClusterSpec};
 
+use crate::measure::Heading;
 use crate::protocols::Protocol;
 use crate::scenario::document::Node;
 use crate::scenario::grammar::Kind;
+use crate::scenario::{Ruling, Watching};
 
 /// What clusters bring.
 pub(crate) static CLUSTER: Protocol = Protocol {
     faults: faults::FAULTS,
     steps: steps::STEPS,
     conditions: conditions::CONDITIONS,
+    watching: Watching {
+        witness: watch::witness,
+        watcher: measures::watcher,
+        measures: &[(Heading::Failover, measures::MEASURES)],
+        events: news::events,
+        rules: Some(Ruling {
+            title: "clusters keep their rules",
+            apply_to: |plan| !plan.clusters.is_empty(),
+            breaches: &measures::BREACHES,
+        }),
+    },
     ..Protocol::NOTHING
 };
 

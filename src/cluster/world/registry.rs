@@ -4,11 +4,12 @@
 use super::answers::Answer;
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::base::Outbox;
+use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
 use crate::cluster::{ClusterOutput, ClusterVersion, DbChange, DbData, RegistryAction, Ticket};
 use crate::registry::{
     Caller, Checks, KeyPath, Registry, RegistryError, Restore, STORAGE_LOST_MAX, Value, WatchFilter,
 };
-use crate::sim::{Desk, KeyEvent, What, key_number};
+use crate::sim::Desk;
 
 /// The cluster service, as it opens keys and as it is granted rights.
 pub(super) const CALLER: Caller<'static> =
@@ -29,7 +30,7 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
                 self.answers.push_back(Answer::Saved(ticket, saved));
-                desk.tell(What::Key { key: key_number(&key), event, digest });
+                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Restore { key, bytes, checked } => {
                 // The leak over names of another length was mended with service pack 4 (Q189061).
@@ -50,7 +51,7 @@ impl ClusterHost {
                 };
                 self.answers.push_back(Answer::Restored(ticket, restored));
                 desk.registry_changed();
-                desk.tell(What::Key { key: key_number(&key), event, digest });
+                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Watch(key) => {
                 if let Some((old, _)) = self.watches.remove(&ticket) {
@@ -66,7 +67,7 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
                     let event = KeyEvent::Watched;
-                    desk.tell(What::Key { key: key_number(&key), event, digest });
+                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
                     self.watches.insert(ticket, (watch, key));
                 }
             }
@@ -74,7 +75,7 @@ impl ClusterHost {
                 if let Some((old, key)) = self.watches.remove(&ticket) {
                     let _ = registry.unwatch(old);
                     let (digest, event) = (registry.digest(&key), KeyEvent::Unwatched);
-                    desk.tell(What::Key { key: key_number(&key), event, digest });
+                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
                 }
             }
             RegistryAction::ClusterHive(changes) => {
@@ -116,7 +117,11 @@ impl ClusterHost {
         keys.dedup();
         for key in keys {
             let digest = desk.registry().map_or(0, |registry| registry.digest(key));
-            desk.tell(What::Key { key: key_number(key), event: KeyEvent::Changed, digest });
+            desk.tell_news(ClusterNews::Key {
+                key: key_number(key),
+                event: KeyEvent::Changed,
+                digest,
+            });
         }
     }
 }

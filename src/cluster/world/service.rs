@@ -8,6 +8,7 @@ use super::answers::{Answer, Due};
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use crate::base::{Machine, Outbox, RestingStream, SimDuration, SimTime};
+use crate::cluster::world::news::{ClusterNews, ENDED_WITH_ERROR};
 use crate::cluster::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, GroupId, HaltReason,
     NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches, Ticket,
@@ -27,8 +28,6 @@ pub const CLUSTER_KEY: &str = "Cluster";
 pub(super) const OWN_REQUEST: u32 = u32::MAX;
 /// A shutdown goes on without a cluster service that has not answered for so long after its budget.
 const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
-/// Event of the service control manager: a service ended with an error.
-const SERVICE_ENDED_WITH_ERROR: u16 = 7023;
 
 /// A node's adapter on a network, with the address that the cluster knows.
 pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
@@ -218,15 +217,15 @@ impl ClusterHost {
             // RPC has nothing to listen on (Q171450).
             self.switches = None;
             self.halted = Some(HaltReason::CannotStart);
-            let about = Default::default();
-            desk.tell(What::Logged { id: SERVICE_ENDED_WITH_ERROR, about });
+
+            desk.tell(What::Logged(ENDED_WITH_ERROR));
             return self.restart_later(desk);
         }
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(desk).account, ..switches };
         self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
         (self.hung, self.halted) = (false, None);
-        desk.tell(What::ClusterUp);
+        desk.tell_news(ClusterNews::Up);
         let clusdb = ClusterHost::read_own(CLUSDB, desk);
         self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, desk);
         if self.spec.config.profile.detects_link_failure {
@@ -314,7 +313,7 @@ impl ClusterHost {
         let site = self.site(desk);
         site.locks.retain(|_, locker| *locker != me);
         site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
-        desk.tell(What::ClusterDown(why));
+        desk.tell_news(ClusterNews::Down(why));
     }
 }
 

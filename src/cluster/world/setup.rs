@@ -5,9 +5,10 @@ use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::base::{ActorId, SimTime};
+use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
 use crate::cluster::{CLUSDB, Database, NodeId};
 use crate::sim::kernel::Kernel;
-use crate::sim::{BusSpec, KeyEvent, What, World, key_number};
+use crate::sim::{BusSpec, World};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -92,7 +93,7 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
         let Ok(bytes) = saved else { continue };
         let path = database.checkpoint_file(resource, number);
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
-        let what = What::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
-        world.with(host, sched, |_: &mut ClusterHost, desk| desk.tell(what));
+        let what = ClusterNews::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
+        world.with(host, sched, |_: &mut ClusterHost, desk| desk.tell_news(what));
     }
 }

@@ -90,7 +90,7 @@ impl Automatic {
                         node_type: options.node_type,
                     });
                     if desk.set_address(Some(lease.address)) {
-                        desk.tell_more(ClientNews::Has(lease.address, lease.server, *how));
+                        desk.tell_news(ClientNews::Has(lease.address, lease.server, *how));
                         self.remembered = self.client.lease().cloned();
                     } else {
                         found.push(ClientInput::AddressInUse { address: lease.address });
@@ -98,14 +98,14 @@ impl Automatic {
                 }
                 ClientOutput::Private { address } => {
                     desk.set_address(None);
-                    desk.tell_more(ClientNews::Private(*address));
+                    desk.tell_news(ClientNews::Private(*address));
                 }
                 ClientOutput::Lost { address, why } => {
                     desk.set_address(None);
                     if *why != Lost::Moved {
                         self.remembered = None;
                     }
-                    desk.tell_more(ClientNews::Lost(*address, *why));
+                    desk.tell_news(ClientNews::Lost(*address, *why));
                 }
                 ClientOutput::ProbeAddress { address } => {
                     if desk.is_answered(*address) {
@@ -117,7 +117,7 @@ impl Automatic {
                         found.push(ClientInput::RouterAnswered);
                     }
                 }
-                ClientOutput::NoServer => desk.tell_more(ClientNews::NoServer),
+                ClientOutput::NoServer => desk.tell_news(ClientNews::NoServer),
             }
         }
         out.items = items;
@@ -161,7 +161,7 @@ impl Service for Automatic {
 
     fn boot(&mut self, desk: &mut Desk<'_>) {
         self.listen(Ear::Alone, desk);
-        desk.tell_more(ClientNews::Starts);
+        desk.tell_news(ClientNews::Starts);
         self.tell(ClientInput::Start { remembered: self.remembered.clone() }, desk);
     }
 

@@ -9,7 +9,9 @@ mod watch;
 mod words;
 
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
+use crate::measure::Heading;
 use crate::protocols::Protocol;
+use crate::scenario::Watching;
 use crate::sim::{Concerns, Topic, World};
 
 /// What DHCP brings.
@@ -20,8 +22,11 @@ pub static DHCP: Protocol = Protocol {
     gives_out: words::ranges,
     steps: words::STEPS,
     checks: &[checks::check],
-    watchers: &[watch::begin],
-    measures: watch::MEASURES,
+    watching: Watching {
+        watcher: watch::begin,
+        measures: &[(Heading::Network, watch::MEASURES)],
+        ..Watching::NOTHING
+    },
     ..Protocol::NOTHING
 };
 

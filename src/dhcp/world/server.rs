@@ -43,6 +43,7 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
 }
 
 /// The lease file of a server cannot be read.
+#[derive(Debug)]
 pub(super) struct DoesNotStart;
 
 #[derive(Debug)]
@@ -88,7 +89,7 @@ impl Server {
         if self.server.is_some() || self.is_clustered && self.place.is_none() {
             return;
         }
-        let Ok(bytes) = self.read(desk) else { return desk.tell_more(DoesNotStart) };
+        let Ok(bytes) = self.read(desk) else { return desk.tell_news(DoesNotStart) };
         let server = DhcpServer::new(self.config.clone(), LeaseFile::open(&bytes), desk.now());
         self.server = server.ok();
         (self.broken, self.writes) = (false, VecDeque::new());
@@ -135,7 +136,7 @@ impl Server {
                         true => failed.push(ticket),
                     }
                 }
-                ServerOutput::Observe(event) => desk.tell_more(event),
+                ServerOutput::Observe(event) => desk.tell_news(event),
             }
         }
         out.items = items;

@@ -6,11 +6,11 @@ use crate::base::SimTime;
 use crate::dhcp::{Lost, Obtained, Refusal, ServerEvent};
 use crate::measure::definition::measures;
 use crate::measure::distribution::Distribution;
-use crate::measure::{Measure, Series, Watcher};
+use crate::measure::{Heading, Readings, Watcher};
 use crate::scenario::Plan;
-use crate::sim::{HostId, What};
-use std::any::Any;
+use crate::sim::{Happening, HostId, News, What};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 measures! {
     ADDRESS_TIME = each "dhcp.address_time", "s", Less, Nothing,
@@ -32,9 +32,13 @@ measures! {
         "Addresses that somebody was found to use whom no server had given them.";
 }
 
+impl News for ClientNews {}
+impl News for ServerEvent {}
+impl News for DoesNotStart {}
+
 /// Watches the hosts of a plan.
-pub(super) fn begin(_: &Plan) -> Box<dyn Watcher> {
-    Box::new(Watch {
+pub(super) fn begin(_: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+    Some(Box::new(DhcpMeasures {
         waiting: BTreeMap::new(),
         times: Distribution::of_durations(),
         counts: BTreeMap::new(),
@@ -43,10 +47,10 @@ pub(super) fn begin(_: &Plan) -> Box<dyn Watcher> {
         line: Vec::new(),
         told: BTreeSet::new(),
         seen: false,
-    })
+    }))
 }
 
-struct Watch {
+struct DhcpMeasures {
     /// Hosts that are on without an address, and since when.
     waiting: BTreeMap<HostId, SimTime>,
     times: Distribution,
@@ -62,7 +66,7 @@ struct Watch {
     seen: bool,
 }
 
-impl Watch {
+impl DhcpMeasures {
     fn has(&mut self, host: HostId, at: SimTime) {
         self.alone.remove(&host);
         if let Some(since) = self.waiting.remove(&host) {
@@ -94,14 +98,8 @@ fn words_of(why: Lost) -> &'static str {
     }
 }
 
-impl Watcher for Watch {
-    fn happened(
-        &mut self,
-        at: SimTime,
-        host: HostId,
-        what: &What,
-        told: Option<&dyn Any>,
-    ) -> Option<String> {
+impl Watcher for DhcpMeasures {
+    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
         if let What::Down(_) = what {
             self.has_not(host, at);
             self.alone.remove(&host);
@@ -109,8 +107,7 @@ impl Watcher for Watch {
                 self.times.record_duration(at.since(since));
             }
         }
-        let told = told?;
-        if let Some(news) = told.downcast_ref::<ClientNews>() {
+        if let Some(news) = what.news::<ClientNews>() {
             self.seen = true;
             return match *news {
                 ClientNews::Starts => {
@@ -139,10 +136,10 @@ impl Watcher for Watch {
                 }
             };
         }
-        if told.is::<DoesNotStart>() {
+        if what.news::<DoesNotStart>().is_some() {
             return Some("does not start DHCP: its lease file cannot be read".into());
         }
-        let event = told.downcast_ref::<ServerEvent>()?;
+        let event = what.news::<ServerEvent>()?;
         self.seen = true;
         let (kind, text) = match event {
             ServerEvent::Leased { renewed: false, .. } => (LEASES.name, None),
@@ -184,10 +181,12 @@ impl Watcher for Watch {
         text.filter(|_| self.told.insert((host, kind)))
     }
 
-    fn measures(&mut self, end: SimTime, out: &mut Vec<Measure>) {
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
         if !self.seen {
             return;
         }
+        out.steps("addresses", "hosts with an address of a server", "hosts", self.line.clone());
+        let out = out.under(Heading::Network);
         let without = self.waiting.len();
         for since in std::mem::take(&mut self.waiting).into_values() {
             self.times.record_duration(end.since(since));
@@ -197,18 +196,6 @@ impl Watcher for Watch {
         for measure in [&LEASES, &RENEWALS, &LOST, &REFUSED, &EXHAUSTED, &CONFLICTS] {
             let counted = self.counts.get(measure.name).copied().unwrap_or(0);
             out.push(measure.count(&[], counted as f64));
-        }
-    }
-
-    fn charts(&self, out: &mut Vec<Series>) {
-        if self.seen {
-            out.push(Series {
-                chart: "addresses".into(),
-                line: "hosts with an address of a server".into(),
-                unit: "hosts".into(),
-                steps: true,
-                points: self.line.clone(),
-            });
         }
     }
 }

@@ -4,10 +4,12 @@ use super::ports;
 use super::wins::WinsPart;
 use crate::base::Outbox;
 use crate::nameserver::{Effects, Scratch, Turned};
+use crate::nbt::world::{EVENTS, NbtNews};
 use crate::nbt::{NameState, NbtOutput, Resolution};
 use crate::net::{InterfaceId, PacketHeader};
-use crate::sim::{Adapter, Desk, LookedUp, NameIs, Notice, StreamNews, What};
-use crate::wins::{About, BackupReason, Observation, StoreOp, StreamId, WinsOutput};
+use crate::sim::{Adapter, Desk, LogEntry, NameIs, Notice, StreamNews, What};
+use crate::wins::world::WinsNews;
+use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsOutput};
 use crate::wire::name_service::PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -85,15 +87,14 @@ impl Effects for Acting<'_, '_> {
                 let to = SocketAddrV4::new(self.desk.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }
-            NbtOutput::Resolved { request, name, resolution, source, started } => {
-                let (found, group) = match resolution {
-                    Resolution::Found { addresses, group, .. } => (out.bytes(addresses), group),
-                    Resolution::NotFound => (&[][..], false),
+            NbtOutput::Resolved { request, resolution, started, .. } => {
+                let found = match resolution {
+                    Resolution::Found { addresses, .. } => out.bytes(addresses),
+                    Resolution::NotFound => &[],
                 };
                 let quads = found.chunks_exact(4).map(|q| Ipv4Addr::new(q[0], q[1], q[2], q[3]));
                 let addresses = self.desk.keep_addresses(quads);
-                let looked = LookedUp { request, name, started, addresses, group, source };
-                self.desk.tell(What::LookedUp(looked));
+                self.desk.tell_news(NbtNews::Resolved { request, started, addresses });
             }
             NbtOutput::NameState { name, kind, state } => {
                 let listens = state != NameState::Released;
@@ -116,13 +117,15 @@ impl Effects for Acting<'_, '_> {
                         }
                     }
                 }
-                self.desk.tell(What::Name { name, kind, state });
+                self.desk.tell_news(NbtNews::Name(name, state));
             }
             NbtOutput::ServerSwitched { from, to } => {
-                self.desk.tell(What::ServerSwitched { from, to });
+                self.desk.tell_news(NbtNews::ServerSwitched { from, to });
             }
             NbtOutput::Event { id, name, from } => {
-                self.desk.tell(What::Logged { id, about: About::name(name, from) });
+                let entry = EVENTS.into_iter().find(|entry| entry.id == id);
+                let (name, peer, entry) = (Some(name), Some(from), entry.expect("all are listed"));
+                self.desk.tell(What::Logged(LogEntry { name, peer, is_rare: true, ..entry }));
             }
             NbtOutput::Stopped => self.after.stopped = self.further.is_none(),
         }
@@ -157,7 +160,7 @@ impl Effects for Acting<'_, '_> {
         if let Some(wins) = &mut self.wins {
             wins.observed(observation, self.desk);
         }
-        self.desk.tell(What::Wins(*observation));
+        self.desk.tell_news(WinsNews::Observed(*observation));
     }
 
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {

@@ -2,11 +2,12 @@
 
 use super::{At, Names};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
-use crate::nbt::{Answered, NbtClient, NbtInput};
+use crate::nbt::world::NbtNews;
+use crate::nbt::{NbtClient, NbtInput};
 use crate::registry::Registry;
 use crate::registry::services::wins::WinsSettings;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Desk, HardwareSpec, Host, HostId, Life, LookedUp, What, World};
+use crate::sim::{Desk, HardwareSpec, Host, HostId, Life, World};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
 
 /// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
@@ -58,11 +59,9 @@ impl World {
     pub fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
         at_names(self, id, sched, |names, desk| match input {
             // Without an address there is no NetBT, and whoever looks for a name finds nobody.
-            NbtInput::Resolve { request, name } if names.netbt().is_none() => {
+            NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
                 let (started, addresses) = (desk.time(), (0, 0));
-                let source = Answered::Nobody;
-                let looked = LookedUp { request, name, started, addresses, group: false, source };
-                desk.tell(What::LookedUp(looked));
+                desk.tell_news(NbtNews::Resolved { request, started, addresses });
             }
             input => names.tell_netbt(At::Own, input, desk),
         });

@@ -16,11 +16,12 @@ pub use wins::{DATABASE_FILE, ServiceStop};
 use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall, WinsInstall, Work};
 use crate::base::SimTime;
+use crate::nbt::world::NbtNews;
 use crate::nbt::{NbtClient, NbtConfig, NbtInput};
 use crate::net::{InterfaceId, StreamId, SubnetId};
 use crate::registry::services::wins::SERVICE as WINS;
 use crate::sim::cpu::{NAME_CHANGES, Work as Cpu};
-use crate::sim::{Death, Desk, Heard, Host, Life, Notice, Service, StreamNews, What};
+use crate::sim::{Death, Desk, Heard, Host, Life, Notice, Service, StreamNews};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use crate::wire::name_service::{NodeType, PORT};
@@ -437,7 +438,7 @@ impl Service for Names {
                     if let (Some(from), Some(to)) =
                         (from, used(self).filter(|to| Some(*to) != from))
                     {
-                        desk.tell(What::ServerSwitched { from, to });
+                        desk.tell_news(NbtNews::ServerSwitched { from, to });
                     }
                 }
             }

@@ -10,7 +10,8 @@ use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
 use crate::net::StreamId as TcpStreamId;
 use crate::registry::services::wins::{SERVICE as WINS, WinsSettings};
 use crate::sim::disk::Drive;
-use crate::sim::{Adapter, Death, Desk, Notice, Place, RecordLook, StreamNews, What};
+use crate::sim::{Adapter, Death, Desk, LogEntry, Notice, Place, StreamNews, What};
+use crate::wins::world::{RecordLook, WinsNews};
 use crate::wins::{
     About, CommitMode, Observation, StreamId, WinsConfig, WinsEvent, WinsInput, WinsProfile,
     WinsServer, WinsStore,
@@ -133,7 +134,8 @@ impl WinsPart {
 
     fn log(&self, event: WinsEvent, about: About, desk: &mut Desk<'_>) {
         if let Some(id) = event.number(self.profile.version) {
-            desk.tell(What::Logged { id, about });
+            let About { name, peer } = about;
+            desk.tell(What::Logged(LogEntry { name, peer, ..LogEntry::new(id, event.words()) }));
         }
     }
 
@@ -175,7 +177,7 @@ impl Names {
         if let Some(wins) = self.wins() {
             for &name in &touched {
                 let looks = RecordLook::of(wins.core().names.get(&name, &Default::default()));
-                desk.tell(What::Record { name, looks });
+                desk.tell_news(WinsNews::Record(name, looks));
             }
         }
         touched.clear();
@@ -221,7 +223,7 @@ impl Names {
                 // What a fault could no longer touch is forgotten.
                 drive.settle(desk.time());
             }
-            desk.tell(What::Committed);
+            desk.tell_news(WinsNews::Committed);
             self.act(self.seat(), desk, |host, now, fx| host.made_durable(false, now, fx));
         }
         let Some(part) = &mut self.wins else { return };
@@ -313,7 +315,7 @@ impl Names {
         self.server_host().install(wins);
         desk.accept_streams(REPLICATION_PORT);
         ports::listen_for_servers(desk, desk.adapter().1, true);
-        desk.tell(What::WinsUp);
+        desk.tell_news(WinsNews::Up);
         self.tell_wins(WinsInput::Start, desk);
         first.into_iter().for_each(|action| self.tell_wins(WinsInput::Operator(action), desk));
     }
@@ -360,7 +362,7 @@ impl Names {
         if ran {
             desk.end_work();
             ports::listen_for_servers(desk, desk.adapter().1, false);
-            desk.tell(What::WinsDown);
+            desk.tell_news(WinsNews::Down);
         }
     }
 

@@ -1,7 +1,8 @@
 //! What must hold of names, as clients see them.
 
+use super::NbtNews;
 use super::has_all_names;
-use super::holders::NameHolders;
+use super::witness::NbtWitness;
 use crate::base::{Odds, SimDuration};
 use crate::measure::lookups::Answer;
 use crate::nbt::NameState;
@@ -35,7 +36,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("{} resolve {name} to {right}", build.words().hosts(&hosts));
             Some(by_lookups(says, hosts, Some(name), move |ended| match address {
                 Some(address) => ended.found.first() == Some(&address),
-                None => ended.answer == Answer::Right,
+                None => ended.lookup.answer == Answer::Right,
             }))
         },
     ),
@@ -93,7 +94,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let who = build.words().hosts(&hosts);
             let says = format!("{what} by {who} take {}", times_within(at_least, at_most));
             Some(by_lookups(says, hosts, name, move |ended| {
-                let took = ended.at.since(ended.looked.started);
+                let took = ended.lookup.ended.since(ended.lookup.started);
                 at_least.is_none_or(|low| took >= low) && at_most.is_none_or(|high| took <= high)
             }))
         },
@@ -123,12 +124,12 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 None => None,
             };
             let what = name.map_or("a unique name".to_string(), |n| n.to_string());
-            let concerns = move |what: &What| match what {
-                What::Name { name: changed, .. } => name.is_none_or(|name| name == *changed),
-                what => matches!(what, What::Down(_) | What::Moved),
+            let concerns = move |what: &What| match what.news() {
+                Some(NbtNews::Name(changed, _)) => name.is_none_or(|name| name == *changed),
+                _ => matches!(what, What::Down(_) | What::Moved),
             };
             let now = move |view: &View<'_>| {
-                let held = view.seen::<NameHolders>()?;
+                let held = &view.seen::<NbtWitness>()?.held;
                 match name {
                     // What nobody holds, nobody holds alone.
                     Some(name) if held.of(&name).is_empty() => None,
@@ -138,7 +139,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             };
             let says = format!("no two live hosts hold {what}");
             Some(Condition::level(says, Vec::new(), concerns, now, move |view| {
-                let held = view.seen::<NameHolders>()?;
+                let held = &view.seen::<NbtWitness>()?.held;
                 let mut names = held.names().filter(|own| name.is_none_or(|name| name == **own));
                 let name = names.find(|name| held.is_contested(name, view.world))?;
                 Some(format!("{name} is held by {}", hosts_by_name(view.plan, held.of(name))))
@@ -158,8 +159,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
             };
             let concerns = |what: &What| {
-                let moved = matches!(what, What::ServerSwitched { .. } | What::Moved);
-                moved || matches!(what, What::Up | What::Down(_))
+                let turns = matches!(what.news(), Some(NbtNews::ServerSwitched { .. }));
+                turns || matches!(what, What::Moved | What::Up | What::Down(_))
             };
             let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
             Some(of_each(
@@ -188,7 +189,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let (share, who) = (amounts::odds(at_least), build.words().hosts(&hosts));
             let says = format!("at least {share} of {who} are on with all names registered");
             let concerns = |what: &What| {
-                matches!(what, What::Name { .. } | What::Up | What::Down(_) | What::Moved)
+                matches!(what.news(), Some(NbtNews::Name(..)))
+                    || matches!(what, What::Up | What::Down(_) | What::Moved)
             };
             let all = hosts.clone();
             let holds = |host, view: &View<'_>| has_all_names(host, view.world);
@@ -281,8 +283,9 @@ fn by_lookups(
         says,
         Vec::new(),
         How::Lookup(Box::new(move |ended| {
-            let asked = name.is_none_or(|name| name == ended.looked.name);
-            (asked && hosts.binary_search(&ended.client).is_ok()).then(|| holds(ended))
+            let asked = name.is_none_or(|name| name == ended.name);
+            (asked && hosts.binary_search(&HostRef(ended.lookup.client)).is_ok())
+                .then(|| holds(ended))
         })),
     )
 }

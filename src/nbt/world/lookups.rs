@@ -1,15 +1,15 @@
 //! Look-ups: by users all day, once in a step, and to measure how names are found.
 
-use super::has_all_names;
 use super::steps::mute;
+use super::{NbtNews, has_all_names};
 use crate::base::{SimDuration, Stream};
 use crate::nbt::NbtInput;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{
-    Asked, Build, HostRef, LookedUp, LookupTarget, Next, Probe, Source, Stage, Step, Word,
-    Workload, amounts, values, word,
+    Build, HostRef, LookedUp, LookupTarget, Next, Probe, Source, Stage, Step, Word, Workload,
+    amounts, values, word,
 };
 use crate::sim::Life;
 use std::collections::BTreeMap;
@@ -78,7 +78,8 @@ pub static PROBES: &[Word<Probe>] = &[
             let target = table.get("name").and_then(|n| build.lookup_target(n));
             let (host, target) = (*hosts.first()?, target?);
             let says = format!("time until {} knows {}", build.words().host(host), target.name);
-            let mut probe = Probe::new(says, "s", Source::Lookup(host, target));
+            let ask = Box::new(move |stage: &mut Stage<'_>| stage.look_up(host, target, false));
+            let mut probe = Probe::new(says, "s", Source::Lookup(host, target.name, ask));
             probe.facts.add(LookedUp(vec![target]));
             Some(probe)
         },
@@ -192,7 +193,7 @@ impl Stage<'_> {
             return;
         }
         let request = self.next_request();
-        self.lasting.asked.insert(request, Asked { client, target });
+        self.world.happenings.tell(self.now(), client.id(), NbtNews::Asks(request, target));
         self.awaits(request);
         if !use_cache {
             self.world.ask(client.id(), NbtInput::Purge, self.sched);

@@ -3,15 +3,20 @@
 mod conditions;
 mod holders;
 mod lookups;
+pub mod measures;
+mod news;
 mod steps;
+mod truth;
+mod witness;
 pub mod words;
 
+use crate::measure::Heading;
 use crate::nbt::NameState;
 use crate::protocols::Protocol;
-use crate::scenario::HostRef;
+use crate::scenario::{HostRef, Watching};
 use crate::sim::World;
 
-pub use holders::NameHolders;
+pub use news::{EVENTS, NbtNews};
 
 /// What NetBT brings.
 pub static NBT: Protocol = Protocol {
@@ -19,6 +24,13 @@ pub static NBT: Protocol = Protocol {
     workloads: lookups::WORKLOADS,
     probes: lookups::PROBES,
     conditions: conditions::CONDITIONS,
+    watching: Watching {
+        witness: witness::witness,
+        watcher: measures::watcher,
+        measures: &[(Heading::Clients, measures::MEASURES)],
+        events: || EVENTS.to_vec(),
+        rules: None,
+    },
     ..Protocol::NOTHING
 };
 

@@ -31,6 +31,12 @@ pub enum ExportError {
 }
 
 impl Registry {
+    /// The bytes of a `.reg` file with everything below a key.
+    pub fn reg_file(&self, key: &KeyPath) -> Option<Vec<u8>> {
+        let text = self.export(key, RegDialect::Version5).ok()?;
+        Some(RegDialect::Version5.file_bytes(&text))
+    }
+
     /// The text of a subtree: every key with its values, as a walk meets them. Descriptors are not in it.
     pub fn export(&self, path: &KeyPath, dialect: RegDialect) -> Result<String, ExportError> {
         let mut out = String::from(dialect.header());

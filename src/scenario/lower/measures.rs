@@ -3,8 +3,8 @@
 
 use super::Build;
 use crate::measure::catalogue;
-use crate::measure::clusters::RULES;
 use crate::measure::definition::{Definition, Needs, slug};
+use crate::protocols::RULES;
 use crate::scenario::cluster::ClusterPlan;
 use crate::scenario::condition::Measured;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
@@ -12,7 +12,6 @@ use crate::scenario::document::{Node, Table, Value};
 use crate::scenario::expectation::{Figure, Limit, Value as LimitValue};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::values;
-use crate::sim::logged_events;
 
 /// Names shown of a thing that a measure is about.
 const LISTED: usize = 12;
@@ -111,7 +110,9 @@ impl Build<'_> {
                 cluster.is_some()
             }
             "GROUP" => cluster.is_some_and(|c| groups_of(c).any(|group| group == *part)),
-            "ID" => part.parse::<u16>().is_ok_and(|id| logged_events().contains(&id)),
+            "ID" => {
+                part.parse::<u16>().is_ok_and(|id| catalogue::events().iter().any(|e| e.id == id))
+            }
             "RULE" => RULES.contains(part),
             "ARTICLE" => values::is_article(part),
             _ => false,

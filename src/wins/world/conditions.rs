@@ -1,9 +1,10 @@
 //! What must hold of WINS servers and their databases.
 
 use super::Changed;
+use super::measures::WinsMeasures;
 use super::now::{record_count, wins_at};
 use super::steps::state_of;
-use crate::measure::convergence::Convergence;
+use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Table, Value};
@@ -13,7 +14,7 @@ use crate::scenario::language::{RECORD_STATES, STATIC_KINDS};
 use crate::scenario::{
     Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, word,
 };
-use crate::sim::{RecordLook, What, World};
+use crate::sim::{What, World};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState};
 use crate::wire::NetbiosName;
 use std::collections::BTreeMap;
@@ -37,7 +38,9 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("the databases of {who} have the same active records");
             let place = |server: &HostRef| build.plan.wins_servers().position(|s| s == *server);
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
-            let now = move |view: &View<'_>| Some(view.seen::<Convergence>()?.agree(&places));
+            let now = move |view: &View<'_>| {
+                Some(view.seen::<WinsMeasures>()?.convergence.agree(&places))
+            };
             let about = hosts_of(&servers, &build.plan);
             let condition = Condition::level(says, about, of_records, now, |_| None);
             Some(Condition {
@@ -175,19 +178,17 @@ static OWNER_KNOWN: Spec = spec(
 
 fn of_records(what: &What) -> bool {
     // The map of owners grows with records, and at the end of a pull that brought none.
-    matches!(
-        what,
-        What::Record { .. }
-            | What::WinsUp
-            | What::WinsDown
-            | What::Wins(Observation::CaughtUp { .. })
-    )
+    what.news().is_some_and(|news| match news {
+        WinsNews::Record(..) | WinsNews::Up | WinsNews::Down => true,
+        WinsNews::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
+        WinsNews::Committed => false,
+    })
 }
 
 fn of_name(name: NetbiosName) -> impl Fn(&What) -> bool + Send + Sync + 'static {
-    move |what| match what {
-        What::Record { name: changed, .. } => *changed == name,
-        what => matches!(what, What::WinsUp | What::WinsDown),
+    move |what| match what.news() {
+        Some(WinsNews::Record(changed, _)) => *changed == name,
+        news => matches!(news, Some(WinsNews::Up | WinsNews::Down)),
     }
 }
 

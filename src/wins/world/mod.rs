@@ -1,19 +1,33 @@
 //! What WINS says to the scenario language. The server beside it does not know it.
 
 mod conditions;
-pub mod now;
+pub(crate) mod measures;
+mod news;
+pub(crate) mod now;
 mod probes;
 mod steps;
-pub mod words;
+mod witness;
+pub(crate) mod words;
 
+use crate::measure::Heading;
 use crate::protocols::Protocol;
+use crate::scenario::Watching;
 
+pub(crate) use measures::NameKnown;
+pub use news::{RecordLook, WinsNews};
 use steps::Changed;
 
 /// What WINS brings.
-pub static WINS: Protocol = Protocol {
+pub(crate) static WINS: Protocol = Protocol {
     steps: steps::STEPS,
     probes: probes::PROBES,
     conditions: conditions::CONDITIONS,
+    watching: Watching {
+        witness: witness::witness,
+        watcher: measures::watcher,
+        measures: &[(Heading::Servers, measures::MEASURES)],
+        events: news::events,
+        rules: None,
+    },
     ..Protocol::NOTHING
 };

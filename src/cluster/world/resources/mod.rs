@@ -19,13 +19,14 @@ mod program;
 use super::answers::{Answer, Due};
 use super::service::ClusterHost;
 use crate::base::SimDuration;
+use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{
     FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind,
 };
 use crate::net::InterfaceId;
 use crate::registry::KeyPath;
 use crate::registry::services::{dhcp, wins};
-use crate::sim::{Desk, What};
+use crate::sim::Desk;
 use std::sync::Arc;
 
 /// What types without a program behind them take to come online or go offline. Not documented; "a moment".
@@ -223,7 +224,7 @@ impl ClusterHost {
         match call {
             ResourceCall::Online => {
                 dll.phase = Phase::Starting;
-                desk.tell(What::ResourceRuns { resource, runs: true });
+                desk.tell_news(ClusterNews::ResourceRuns { resource, runs: true });
                 match &dll.code {
                     Code::Moment => self.done_after(resource, MOMENT, desk),
                     Code::Address(_) => self.done_after(resource, ARP_PROBES, desk),
@@ -299,7 +300,7 @@ impl ClusterHost {
 
     /// It could not be brought online, or its own code found that it failed.
     fn failed(&mut self, resource: ResourceId, why: Failure, desk: &mut Desk<'_>) {
-        desk.tell(What::ResourceError { resource, error: why.error });
+        desk.tell_news(ClusterNews::ResourceError { resource, error: why.error });
         self.end_resource(resource, desk);
         let event = why.cause.map_or(ResourceEvent::Failed, ResourceEvent::FailedFor);
         self.tell_service(resource, event);
@@ -318,7 +319,7 @@ impl ClusterHost {
             Code::Name => self.drop_name(resource, desk),
             Code::Program { name, .. } => program::kill(name, desk),
         }
-        desk.tell(What::ResourceRuns { resource, runs: false });
+        desk.tell_news(ClusterNews::ResourceRuns { resource, runs: false });
     }
 
     /// A resource and all it depends on.

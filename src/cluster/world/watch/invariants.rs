@@ -1,7 +1,7 @@
 //! What must never happen in a cluster, looked at while it runs. A breach fails the run, unless the
 //! scenario expects it by the name of the documented fault that explains it.
 //!
-//! The rules stand in `measure::clusters::rule`.
+//! The rules stand in [`rule`].
 //!
 //! A node that stands still (paused, or its service hung) is not up; neither is one that goes on after it,
 //! until it has had the time to find out whether the others went on without it. And a node that the others
@@ -13,10 +13,11 @@ use super::look::{Look, Outside, learns};
 use super::oracles::{Oracles, Scene};
 use crate::base::SimTime;
 use crate::cluster::world::ClusterSite;
+use crate::cluster::world::measures::rule;
+use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{
     ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, Observation, ResourceId,
 };
-use crate::measure::clusters::rule;
 use crate::scenario::ClusterPlan;
 use crate::sim::shared::Violation;
 use crate::sim::{Happening, What, World};
@@ -105,12 +106,12 @@ impl Invariants {
         let known = self.breaches.len();
         self.given_up_in_time(at, plan, look);
         self.oracles.look(at, look, &mut self.breaches);
-        match what {
-            What::ResourceRuns { resource, runs: true } => {
+        match (what, what.news()) {
+            (_, Some(&ClusterNews::ResourceRuns { resource, runs: true })) => {
                 self.one_owner(at, node, resource, plan, look);
                 self.oracles.runs(at, node, resource, look, &mut self.breaches);
             }
-            What::Violated(violation) => {
+            (What::Violated(violation), _) => {
                 // Two that have mounted one disk go on writing after they are members of one another again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
                 let Violation::TwoWriters { disk, nodes } = violation;
@@ -121,18 +122,18 @@ impl Invariants {
                 );
                 self.breach(at, rule::ONE_WRITER, quirk, detail);
             }
-            What::ClusterDown(why) => self.down(at, node, why, look),
-            What::BusReset { is_fault, .. } => {
+            (_, Some(&ClusterNews::Down(why))) => self.down(at, node, why, look),
+            (What::BusReset { is_fault, .. }, _) => {
                 let by = (!is_fault).then_some(node);
                 self.unaware_until.insert(by, at + profile.reservation_renewal);
                 self.resets.values_mut().for_each(|resets| *resets += 1);
             }
-            What::Logged { id, .. } => self.oracles.logged(at, node, id, profile),
-            What::Key { key, event, digest } => {
+            (What::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
+            (_, Some(&ClusterNews::Key { key, event, digest })) => {
                 let what = (key, event, digest);
                 self.oracles.key(at, node, what, (profile, look), &mut self.breaches);
             }
-            What::Cluster(observation) => {
+            (_, Some(&ClusterNews::Observed(observation))) => {
                 self.observed(at, node, observation, plan, look);
                 let members = self.members.get(&node).copied().unwrap_or_default();
                 let dispute = self.dispute(profile);

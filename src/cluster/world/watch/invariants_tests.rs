@@ -3,11 +3,10 @@
 use super::super::look::Listed;
 use super::*;
 use crate::base::SimDuration;
+use crate::cluster::world::news::{ClusterNews, KeyEvent, entry};
 use crate::cluster::{DiskId, ResourceState, SaveCause};
 use crate::scenario::{Plan, load};
-use crate::sim::KeyEvent;
 use crate::sim::shared::{Initiator, Signature, Violation};
-use crate::wins::About;
 
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);
@@ -105,7 +104,7 @@ impl Story {
     }
 
     fn seen(&mut self, node: NodeId, observation: Observation) {
-        self.tell(node, What::Cluster(observation));
+        self.tell(node, What::told(&ClusterNews::Observed(observation)));
     }
 
     fn members(&mut self, node: NodeId, members: impl IntoIterator<Item = NodeId>) {
@@ -115,7 +114,7 @@ impl Story {
     fn runs(&mut self, node: NodeId, runs: bool) {
         let resource = self.stock;
         self.look.running.retain(|(on, _)| *on != node);
-        self.tell(node, What::ResourceRuns { resource, runs });
+        self.tell(node, What::told(&ClusterNews::ResourceRuns { resource, runs }));
         if runs {
             self.look.running.push((node, resource));
         }
@@ -127,7 +126,7 @@ impl Story {
     }
 
     fn key(&mut self, node: NodeId, event: KeyEvent, digest: u64) {
-        self.tell(node, What::Key { key: KEY, event, digest });
+        self.tell(node, What::told(&ClusterNews::Key { key: KEY, event, digest }));
     }
 
     fn saving(&mut self, node: NodeId, digest: u64) {
@@ -271,7 +270,7 @@ fn a_quorum_held_twice_breaks_one_holder() {
     story.seen(A, Observation::DiskHeld { disk, held: true });
     story.seen(A, Observation::DiskHeld { disk, held: false });
     story.seen(B, Observation::DiskHeld { disk, held: true });
-    story.tell(B, What::ClusterDown(None));
+    story.tell(B, What::told(&ClusterNews::Down(None)));
     story.seen(A, Observation::DiskHeld { disk, held: true });
     assert_eq!(story.broken(), [""; 0]);
     story.seen(B, Observation::DiskHeld { disk, held: true });
@@ -348,7 +347,7 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
     assert_eq!(story.broken().len(), 2, "backwards");
     story.seen(NodeId(3), Observation::Applied { sequence: 4, digest: 40 });
     assert_eq!(story.broken().len(), 3, "one left out");
-    story.tell(B, What::ClusterDown(Some(HaltReason::UpdateFailed)));
+    story.tell(B, What::told(&ClusterNews::Down(Some(HaltReason::UpdateFailed))));
     assert_eq!(story.broken(), ["update-order"; 4]);
 }
 
@@ -357,7 +356,7 @@ fn a_number_that_only_the_dead_have_used_is_given_out_again() {
     let mut story = Story::w2k();
     story.update(&[A, B], 1, 10);
     story.seen(A, Observation::Applied { sequence: 2, digest: 20 });
-    story.tell(A, What::ClusterDown(None));
+    story.tell(A, What::told(&ClusterNews::Down(None)));
     story.members(B, [B]);
     story.update(&[B], 2, 21);
     assert_eq!(story.broken(), [""; 0]);
@@ -371,14 +370,14 @@ fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time
         story.members(B, [B, NodeId(3)]);
         story.update(&[B, NodeId(3)], 1, 10);
         for node in [B, NodeId(3)] {
-            story.tell(node, What::ClusterDown(None));
+            story.tell(node, What::told(&ClusterNews::Down(None)));
         }
         story.members(A, [A]);
         story.look.asleep.push(A);
         story.seen(A, Observation::Applied { sequence: 1, digest: 11 });
         story.look.asleep.clear();
         if stops {
-            story.tell(A, What::ClusterDown(None));
+            story.tell(A, What::told(&ClusterNews::Down(None)));
         }
         story.at += learns(&ClusterProfile::w2k(4));
         story.members(A, [A]);
@@ -398,7 +397,7 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
             story.seen(B, Observation::Committed { sequence: 1, digest: 10 });
         }
         for node in [B, NodeId(3)] {
-            story.tell(node, What::ClusterDown(None));
+            story.tell(node, What::told(&ClusterNews::Down(None)));
         }
         story.members(A, [A]);
         story.seen(A, Observation::Applied { sequence: 1, digest: 11 });
@@ -414,7 +413,7 @@ fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> Story {
     }
     (1..=3).for_each(|n| story.update(&[A, B], n, n * 10));
     for node in [A, B] {
-        story.tell(node, What::ClusterDown(None));
+        story.tell(node, What::told(&ClusterNews::Down(None)));
     }
     story.look.sequence = has;
     story.seen(B, Observation::ReplayBegan { sequence: 1 });
@@ -445,7 +444,7 @@ fn what_was_changed_while_all_were_up_need_not_be_in_the_log() {
     let mut story = Story::w2k();
     story.update(&[A, B, NodeId(3)], 1, 10);
     for node in [A, B, NodeId(3)] {
-        story.tell(node, What::ClusterDown(None));
+        story.tell(node, What::told(&ClusterNews::Down(None)));
     }
     story.seen(B, Observation::Formed);
     assert_eq!(story.broken(), [""; 0]);
@@ -499,7 +498,7 @@ fn who_dies_while_it_gives_up_leaves_its_last_save_or_the_one_before() {
         story.watched(A, false);
         story.saved(A, 10);
         story.saving(A, 11);
-        story.tell(A, What::ClusterDown(None));
+        story.tell(A, What::told(&ClusterNews::Down(None)));
         story.restored(B, Some(found));
         assert_eq!(story.broken(), broken, "{found}");
     }
@@ -520,7 +519,7 @@ fn a_crash_leaves_a_state_that_was_saved() {
             story.saved(A, digest);
         }
         story.saving(A, 12);
-        story.tell(A, What::ClusterDown(None));
+        story.tell(A, What::told(&ClusterNews::Down(None)));
         story.restored(B, Some(found));
         assert_eq!(story.broken(), broken, "{found}");
     }
@@ -594,7 +593,7 @@ fn two_nodes_that_watch_one_key_break_one_watcher() {
     story.watched(B, true);
     story.look.asleep.push(B);
     story.watched(A, true);
-    story.tell(A, What::ClusterDown(None));
+    story.tell(A, What::told(&ClusterNews::Down(None)));
     story.look.asleep.clear();
     assert_eq!(story.broken(), [""; 0]);
     story.watched(A, true);
@@ -655,7 +654,7 @@ fn a_disk_that_is_full_may_be_tried_again_later() {
     story.key(A, KeyEvent::Saved, 2);
     story.saving(A, 20);
     story.key(A, KeyEvent::Changed, 3);
-    story.tell(A, What::Logged { id: 1080, about: About::default() });
+    story.tell(A, What::Logged(entry(1080)));
     story.key(A, KeyEvent::Changed, 4);
     story.at += SimDuration::from_secs(59);
     story.members(A, [A]);

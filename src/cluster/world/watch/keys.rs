@@ -11,12 +11,13 @@
 //! What is set back by hand, or is in the restored content all the same, is not lost; neither is what was
 //! edited while the key was on no list. Of a value that was written many times each lost write counts.
 
-use crate::base::{SimDuration, SimTime};
+use crate::base::SimTime;
 use crate::cluster::world::ClusterSite;
+use crate::cluster::world::measures::OfCluster;
+use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
 use crate::cluster::{ClusterConfig, Database, NodeId, Observation, ResourceId, SaveCause};
-use crate::measure::distribution::Distribution;
 use crate::registry::{Key, KeyPath};
-use crate::sim::{KeyEvent, What, World, key_number};
+use crate::sim::{What, World};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::key_parts::{Content, Part, Place, content_at, differences, shown};
@@ -98,8 +99,8 @@ pub(super) struct Keys {
     /// Nodes whose registry has changed in this moment.
     touched: BTreeSet<NodeId>,
     pub losses: Vec<Loss>,
-    /// The span of the changes that each restored checkpoint has lost.
-    pub recovery_point: Distribution,
+    /// What each restored checkpoint has lost, until that is told.
+    pub untold: Vec<OfCluster>,
 }
 
 impl Keys {
@@ -118,7 +119,7 @@ impl Keys {
             saves: BTreeMap::new(),
             touched: BTreeSet::new(),
             losses: Vec::new(),
-            recovery_point: Distribution::of_durations(),
+            untold: Vec::new(),
         }
     }
 
@@ -131,17 +132,17 @@ impl Keys {
         (site, world): (&ClusterSite, &World),
         notes: &mut Vec<String>,
     ) {
-        match what {
-            What::Up => self.read_anew(node, &KeyPath::root(), (site, world)),
-            What::Down(_) | What::ClusterDown(_) => {
+        match (what, what.news()) {
+            (What::Up, _) => self.read_anew(node, &KeyPath::root(), (site, world)),
+            (What::Down(_), _) | (_, Some(&ClusterNews::Down(_))) => {
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
-            What::Registry => drop(self.touched.insert(node)),
-            What::Key { key, event, .. } => {
+            (What::Registry, _) => drop(self.touched.insert(node)),
+            (_, Some(&ClusterNews::Key { key, event, .. })) => {
                 self.key(at, node, (key, event), (site, world), notes);
             }
-            What::Cluster(observation) => {
+            (_, Some(&ClusterNews::Observed(observation))) => {
                 self.observed(at, node, observation, (site, world), notes);
             }
             _ => {}
@@ -399,7 +400,8 @@ impl Keys {
         notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
-            self.recovery_point.record_duration(last.since(first).max(SimDuration::ZERO));
+            let changes = new.iter().map(|loss| loss.count).sum();
+            self.untold.push(OfCluster::Lost { changes, span: last.since(first) });
         }
     }
 

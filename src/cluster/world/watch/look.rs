@@ -2,12 +2,13 @@
 //! test can answer them without a world.
 
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::world::news::key_number;
 use crate::cluster::world::now::name_of;
 use crate::cluster::world::{ClusterSite, ClusteredHost};
 use crate::cluster::{ClusterProfile, GroupId, NodeId, ResourceId};
 use crate::registry::KeyPath;
 use crate::scenario::ClusterPlan;
-use crate::sim::{Host, Life, World, key_number};
+use crate::sim::{Host, Life, World};
 
 /// A registry checkpoint as the cluster database of a node lists it.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,9 +7,9 @@
 use super::invariants::Breach;
 use super::look::Look;
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::world::measures::rule;
+use crate::cluster::world::news::KeyEvent;
 use crate::cluster::{ClusterProfile, NodeId, NodeSet, Observation, ResourceId, ResourceState};
-use crate::measure::clusters::rule;
-use crate::sim::KeyEvent;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Saved contents kept for a key.

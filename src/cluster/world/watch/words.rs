@@ -1,17 +1,7 @@
 //! What happens in clusters, in words: for the timeline, and for expectations that say why they failed.
 
-use crate::cluster::{GaveUp, HaltReason};
-use crate::sim::Death;
-
-/// How a node ended.
-pub fn ended(how: Death) -> &'static str {
-    match how {
-        Death::PowerCut => "loses power",
-        Death::Wipe => "loses its disk",
-        Death::Crash => "crashes",
-        Death::ShutDown => "is shut down",
-    }
-}
+use crate::cluster::world::{ClusterNews, KeyEvent};
+use crate::cluster::{ClusterConfig, GaveUp, GroupId, HaltReason, Observation, ResourceState};
 
 /// Why a cluster service ended by itself.
 pub fn halted(why: HaltReason) -> &'static str {
@@ -42,5 +32,46 @@ pub fn gave_up(why: GaveUp) -> String {
             "its RestartThreshold is used up, and no other node can take its group".into()
         }
         GaveUp::NoRoom => "the resource monitors have no room for it (error 5076)".into(),
+    }
+}
+
+/// What made a condition true or false.
+pub fn cause(news: &ClusterNews, host: &str, config: &ClusterConfig) -> String {
+    match *news {
+        ClusterNews::Key { event: KeyEvent::Restored, .. } => {
+            format!("a key was restored on {host}")
+        }
+        ClusterNews::Key { .. } => format!("a checkpointed key on {host}"),
+        ClusterNews::Up => format!("the cluster service of {host} starts"),
+        ClusterNews::Down(_) => format!("the cluster service of {host} ends"),
+        ClusterNews::Observed(observation) => of_cluster(observation, host, config),
+        _ => format!("something on {host}"),
+    }
+}
+
+fn of_cluster(observation: Observation, host: &str, config: &ClusterConfig) -> String {
+    let group = |id: GroupId| {
+        let group = config.groups.get(usize::from(id.0));
+        group.map_or("a group", |group| group.name.as_str())
+    };
+    match observation {
+        Observation::GroupTaken(id) => format!("{host} takes {}", group(id)),
+        Observation::GroupGiven(id) => format!("{host} gives {} away", group(id)),
+        Observation::Resource { resource, state } => {
+            let resource = config.resources.get(usize::from(resource.0));
+            let name = resource.map_or("a resource", |resource| resource.name.as_str());
+            let is = match state {
+                ResourceState::Offline => "is offline",
+                ResourceState::OnlinePending => "goes online",
+                ResourceState::Online => "is online",
+                ResourceState::OfflinePending => "goes offline",
+                ResourceState::Failed => "has failed",
+            };
+            format!("{name} {is} on {host}")
+        }
+        Observation::Formed => format!("{host} forms the cluster"),
+        Observation::Joined => format!("{host} joins the cluster"),
+        Observation::Members(_) => format!("{host} sees other members"),
+        _ => format!("the cluster service of {host}"),
     }
 }

@@ -12,7 +12,6 @@
 //! - A unique name that was given to an address by hand may belong to a machine that the scenario does not
 //!   have, such as a printer: it is taken to be there. A group needs a member that really lives.
 
-use super::watch::Watch;
 use crate::base::{SimTime, hash_bytes};
 use crate::cluster::ResourceState;
 use crate::cluster::world::ClusterWorld;
@@ -23,16 +22,23 @@ use crate::net::SubnetId;
 use crate::scenario::{Boot, Holders, HostRef, LookupTarget, Plan};
 use crate::sim::{HostId, World};
 use crate::wire::{NetbiosName, Suffix};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
-/// Names that are looked up and belong to no computer, or to none that ever runs, in order, each with who may
-/// hold it.
-#[derive(Default, Debug)]
-pub(super) struct Named(Vec<(NetbiosName, Holders)>);
+/// Knows how look-ups came out.
+pub(super) struct NameTruth {
+    plan: Arc<Plan>,
+    /// Names that are looked up and belong to no computer, or to none that ever runs, in order, each with who
+    /// may hold it.
+    named: Vec<(NetbiosName, Holders)>,
+    /// By host: its address; and those it had before, for telling stale from wrong.
+    address: Vec<Ipv4Addr>,
+    past: BTreeMap<u32, Vec<Ipv4Addr>>,
+}
 
-impl Named {
-    pub(super) fn of(plan: &Plan) -> Named {
+impl NameTruth {
+    pub(super) fn new(plan: &Arc<Plan>) -> NameTruth {
         let may_never_run = |target: &LookupTarget| {
             target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
         };
@@ -43,17 +49,38 @@ impl Named {
         let others = others.into_iter().map(|target| target.name);
         let names: BTreeSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
         let held = plan.holders(&names).into_iter();
-        Named(held.filter(|(name, by)| !machines.contains(name) || by.is_nobody()).collect())
+        let named = held.filter(|(name, by)| !machines.contains(name) || by.is_nobody()).collect();
+        let address = plan.hosts.iter().map(|host| host.address).collect();
+        NameTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
+    }
+
+    /// A host has this address from now on.
+    pub(super) fn has(&mut self, host: HostRef, address: Ipv4Addr) {
+        let old = std::mem::replace(&mut self.address[host.index()], address);
+        if old != address {
+            self.past.entry(host.0).or_default().push(old);
+        }
+    }
+
+    /// A number for a name: that of the host or, beyond those, the Network Name resource that it belongs
+    /// to; for every other name one from the far end.
+    pub(super) fn number(&self, target: &LookupTarget) -> u32 {
+        if let Some(place) = self.place(&target.name) {
+            return u32::MAX - place as u32;
+        }
+        let resource = target.resource.map(|(c, r)| (c.0 << 16) + u32::from(r.0));
+        let beyond = self.plan.hosts.len() as u32;
+        target.host.map_or(beyond + resource.unwrap_or(0), |host| host.0)
     }
 
     /// The place of a name, unless it is one machine's.
-    pub(super) fn place(&self, name: &NetbiosName) -> Option<usize> {
-        self.0.binary_search_by(|(own, _)| own.cmp(name)).ok()
+    fn place(&self, name: &NetbiosName) -> Option<usize> {
+        self.named.binary_search_by(|(own, _)| own.cmp(name)).ok()
     }
 }
 
 /// A look-up's end, as far as its truth is concerned.
-struct Asked<'a> {
+struct Inquiry<'a> {
     name: &'a NetbiosName,
     found: &'a [Ipv4Addr],
     /// The address of them that the client uses.
@@ -71,7 +98,7 @@ fn is_one_machines(target: &LookupTarget) -> bool {
     target.resource.is_some() || target.host.is_some() && computer.contains(&target.name.suffix())
 }
 
-impl Watch {
+impl NameTruth {
     /// How a look-up came out that found these addresses.
     pub(super) fn classify(
         &self,
@@ -82,10 +109,10 @@ impl Watch {
         world: &World,
     ) -> Answer {
         let used = self.used(client, found, now, world);
-        if !is_one_machines(target) || self.named.place(&target.name).is_some() {
+        if !is_one_machines(target) || self.place(&target.name).is_some() {
             let subnet = world.host(HostId(client.0)).subnet();
             let name = &target.name;
-            return self.of_name(&Asked { name, found, used, client, subnet, now, world });
+            return self.of_name(&Inquiry { name, found, used, client, subnet, now, world });
         }
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
@@ -151,9 +178,9 @@ impl Watch {
     }
 
     /// How the look-up of a name came out that belongs to no computer.
-    fn of_name(&self, asked: &Asked<'_>) -> Answer {
+    fn of_name(&self, asked: &Inquiry<'_>) -> Answer {
         let nobody = Holders::default();
-        let holders = self.named.place(asked.name).map_or(&nobody, |place| &self.named.0[place].1);
+        let holders = self.place(asked.name).map_or(&nobody, |place| &self.named[place].1);
         let provided = holders.is_provided(asked.name);
         // Who wants any member of a group goes through the list.
         let tried = if provided { asked.found } else { asked.used.as_slice() };
@@ -180,7 +207,7 @@ impl Watch {
 
 /// Whether whoever sends something to this address reaches a machine that holds the name. The answer for a
 /// normal group is a broadcast (Q130232): it reaches the members on the client's own subnet.
-fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Asked<'_>) -> bool {
+fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) -> bool {
     if address.is_broadcast() {
         let near = |host: HostRef| asked.world.host(HostId(host.0)).subnet() == asked.subnet;
         return holders.hosts.iter().any(|&host| near(host) && holds(host, asked));
@@ -205,7 +232,7 @@ fn is_given(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
 }
 
 /// Whether anybody holds the name now.
-fn somebody_holds(holders: &Holders, asked: &Asked<'_>) -> bool {
+fn somebody_holds(holders: &Holders, asked: &Inquiry<'_>) -> bool {
     let given =
         |&(address, ..): &(Ipv4Addr, SimTime, SimTime)| leads_to_holder(holders, address, asked);
     holders.hosts.iter().any(|&host| holds(host, asked)) || holders.addresses.iter().any(given)
@@ -248,7 +275,7 @@ fn is_up(host: HostRef, world: &World) -> bool {
 }
 
 /// Whether a host runs and has the name in its table.
-fn holds(host: HostRef, asked: &Asked<'_>) -> bool {
+fn holds(host: HostRef, asked: &Inquiry<'_>) -> bool {
     let live = Some(asked.world.host(HostId(host.0))).filter(|host| host.is_up());
     let Some(nbt) = live.and_then(|host| host.nbt()) else { return false };
     nbt.owned_names().any(|own| {

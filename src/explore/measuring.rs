@@ -1,0 +1,127 @@
+//! Measuring a run: happenings go in, measures and charts come out. The world is not at hand here.
+
+use super::damage::{Damages, labels};
+use crate::base::{SimDuration, SimTime};
+use crate::measure::lookups::{Answer, Lookup, Lookups};
+use crate::measure::losses::Losses;
+use crate::measure::{Heading, Readings, Watcher, faults, network};
+use crate::net::MediumCounters;
+use crate::protocols::protocols;
+use crate::scenario::{Occurrence, Plan};
+use crate::sim::{Happening, What};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A right answer later than this is one a user waited for.
+const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
+
+/// The measures that all protocols share, and those who measure for one.
+pub(super) struct Measuring {
+    plan: Arc<Plan>,
+    lookups: Lookups,
+    losses: Losses,
+    pub(super) damage: Damages,
+    /// Whether each host is on; `None` if it never was.
+    pub(super) on: Vec<Option<bool>>,
+    logged: BTreeMap<u16, u64>,
+    pub(super) watchers: Vec<Box<dyn Watcher>>,
+}
+
+impl Measuring {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Measuring {
+        let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
+        Measuring {
+            lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
+            losses: Losses::default(),
+            damage: Damages::of(occurrences),
+            on: vec![None; plan.hosts.len()],
+            logged: BTreeMap::new(),
+            watchers: protocols().filter_map(|one| (one.watching.watcher)(&plan)).collect(),
+            plan,
+        }
+    }
+
+    /// Takes a happening; `note` is given what the timeline shall say of it.
+    pub(super) fn happened(&mut self, happening: &Happening<'_>, note: impl FnMut(String)) {
+        let host = happening.host.0;
+        match happening.what {
+            What::Up => self.on[host as usize] = Some(true),
+            What::Down(_) => {
+                self.on[host as usize] = Some(false);
+                self.losses.client_down(host, happening.at);
+            }
+            What::Logged(entry) => *self.logged.entry(entry.id).or_default() += 1,
+            _ => {}
+        }
+        self.watchers.iter_mut().filter_map(|watcher| watcher.happened(happening)).for_each(note);
+    }
+
+    pub(super) fn looked_up(&mut self, lookup: &Lookup) {
+        self.losses.looked_up(lookup, SLOW_AFTER);
+        self.damage.answered(lookup.started, lookup.answer);
+        if let Some(outage) = self.lookups.record(lookup) {
+            self.damage.outage(outage);
+        }
+    }
+
+    /// The run is over: what lasts until now counts up to now. `net` is what the network has carried.
+    pub(super) fn end(
+        &mut self,
+        end: SimTime,
+        occurrences: &[Occurrence],
+        net: &MediumCounters,
+    ) -> Readings {
+        for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
+            self.damage.outage(outage);
+        }
+        let mut out = Readings::default();
+        if self.plan.looked_up().next().is_some() {
+            self.lookups.measures(out.under(Heading::Names));
+        }
+        self.lookups.charts(&mut out.series, &mut out.histograms);
+        if self.lookups.count() > 0 {
+            let astray = [Answer::Stale, Answer::Wrong, Answer::Ghost];
+            let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
+            out.under(Heading::Names).extend(self.losses.measures(end, stale));
+        }
+        self.of_faults(end, occurrences, net.sent, &mut out);
+        let all = out.under(Heading::Network);
+        for (id, n) in &self.logged {
+            all.push(network::EVENTS.count(&[&id.to_string()], *n as f64));
+        }
+        all.push(network::PACKETS.count(&[], net.sent as f64));
+        all.push(network::BYTES.count(&[], net.bytes as f64));
+        all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
+        self.watchers.iter_mut().for_each(|watcher| watcher.end(end, &mut out));
+        out
+    }
+
+    fn of_faults(&self, end: SimTime, occurrences: &[Occurrence], sent: u64, out: &mut Readings) {
+        let out = out.under(Heading::Faults);
+        let labels = labels(&self.plan, occurrences);
+        for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
+            if occurrence.from > end {
+                break; // it never began
+            }
+            let of = [labels[index].as_str()];
+            self.damage.measures(index, of[0], self.lookups.count() > 0, out);
+            if let Some(healed) = occurrence.until.filter(|&until| until <= end) {
+                out.extend(self.watchers.iter().filter_map(|one| one.after_fault(of[0], healed)));
+            }
+            let fault = &self.plan.faults[occurrence.fault.index()];
+            let is_over_at_once = occurrence.until.is_none() && fault.what.is_over_at_once;
+            if let Some((before, after)) = occurrence.packets.filter(|_| !is_over_at_once) {
+                let spent = after.unwrap_or(sent).saturating_sub(before);
+                out.push(faults::MESSAGES_SPENT.count(&of, spent as f64));
+            }
+        }
+    }
+}
+
+/// About two hundred windows a run, of a length a clock shows.
+fn window_of(duration: SimDuration) -> SimDuration {
+    const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
+    let wanted = duration.secs() / 200;
+    let length = LENGTHS_S.iter().copied().find(|&s| s >= wanted);
+    SimDuration::from_secs(length.unwrap_or(wanted.div_ceil(3600) * 3600))
+}

@@ -1,0 +1,175 @@
+//! The moments of a run that a reader wants to see, and its faults as they were.
+
+use crate::base::SimTime;
+use crate::measure::{By, FaultSpan, NotableEvent, PacketsHit};
+use crate::scenario::{HostRef, Occurrence, Plan, StepRef, Witness, hosts_in_words};
+use crate::sim::{Happening, LogEntry, What, World};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// Notable events kept; a storm has thousands of the same.
+const NOTABLE_MAX: usize = 400;
+/// A step's line grows by its outcomes up to about so many bytes; a trace has them all.
+const STEP_TEXT_MAX: usize = 400;
+
+/// Moments on their way to a trace.
+pub(super) type Moments = Rc<RefCell<Vec<NotableEvent>>>;
+
+/// What is told of a run.
+#[derive(Default)]
+pub(super) struct Timeline {
+    plan: Arc<Plan>,
+    pub(super) notable: Vec<NotableEvent>,
+    pub(super) notable_left_out: u64,
+    /// By step: its place among the notable moments, so that its outcome can be added.
+    steps_told: BTreeMap<StepRef, usize>,
+    /// For a trace: moments since the last event, those left out of the timeline too.
+    pub(super) moments: Option<Moments>,
+    /// Who has logged which event, and about which server.
+    logged_by: BTreeSet<(HostRef, u16, Option<String>)>,
+    /// By host.
+    address: Vec<Ipv4Addr>,
+}
+
+impl Timeline {
+    pub(super) fn new(plan: Arc<Plan>) -> Timeline {
+        let address = plan.hosts.iter().map(|host| host.address).collect();
+        Timeline { plan, address, ..Timeline::default() }
+    }
+
+    /// Takes what can happen to any host.
+    pub(super) fn happened(
+        &mut self,
+        happening: &Happening<'_>,
+        witnesses: &[Box<dyn Witness>],
+        world: &World,
+    ) {
+        let (at, host) = (happening.at, HostRef(happening.host.0));
+        match happening.what {
+            // One that gets its address later has none yet, whatever the plan says.
+            What::Up => self.address[host.index()] = world.host(happening.host).address(),
+            What::Moved => {
+                let new = world.host(happening.host).address();
+                let old = std::mem::replace(&mut self.address[host.index()], new);
+                match (old.is_unspecified(), new.is_unspecified()) {
+                    _ if old == new => {}
+                    (true, _) => self.note(at, host, format!("has {new}")),
+                    (_, true) => self.note(at, host, "has no address any more".into()),
+                    _ => self.note(at, host, format!("moves from {old} to {new}")),
+                }
+            }
+            What::Logged(LogEntry { id, words, name, peer, is_rare }) => {
+                let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
+                let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
+                if is_new || self.moments.is_some() {
+                    let peer = server.or_else(|| Some(self.machine_at(peer?, world)));
+                    let about: Vec<String> =
+                        name.iter().map(ToString::to_string).chain(peer).collect();
+                    let (colon, about) =
+                        (if about.is_empty() { "" } else { ": " }, about.join(", "));
+                    let text = format!("logs event {id} ({words}){colon}{about}");
+                    self.note_if(is_new, at, host, text);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn machine_at(&self, address: Ipv4Addr, world: &World) -> String {
+        let host = world.net.interface_at(address).map(|at| world.net.interface(at).2.0);
+        host.map_or(address.to_string(), |host| self.plan.hosts[host as usize].name.clone())
+    }
+
+    /// Faults as they were, for shading.
+    pub(super) fn spans(
+        &self,
+        end: SimTime,
+        occurrences: &[Occurrence],
+        packets_hit: impl Fn(&Occurrence) -> Option<PacketsHit>,
+    ) -> Vec<FaultSpan> {
+        let span = |o: &Occurrence| {
+            let span = self.span(end, o);
+            FaultSpan { packets: packets_hit(o).filter(|_| span.until > span.from), ..span }
+        };
+        occurrences.iter().filter(|o| o.from <= end).map(span).collect()
+    }
+
+    fn span(&self, end: SimTime, o: &Occurrence) -> FaultSpan {
+        let fault = &self.plan.faults[o.fault.index()];
+        let last = if fault.what.is_over_at_once { o.from } else { end };
+        let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
+        let hosts = || hosts_in_words(&self.plan, &o.hosts);
+        FaultSpan {
+            name: fault.label.clone(),
+            from: o.from.as_secs_f64(),
+            until: o.until.unwrap_or(last).min(end).as_secs_f64(),
+            hit: match (hits_hosts, o.in_vain) {
+                (false, _) => String::new(),
+                (true, None) => hosts(),
+                (true, Some(why)) => format!("{}, {why}", hosts()),
+            },
+            packets: None,
+        }
+    }
+
+    /// For a trace: a fault begins or ends. The timeline has its faults from [`Timeline::spans`].
+    pub(super) fn fault_moment(&self, at: SimTime, occurrence: &Occurrence, begins: bool) {
+        if let Some(moments) = &self.moments {
+            let what = if begins { "begins" } else { "over" };
+            let what = format!("{}: {what}", self.span(at, occurrence).title());
+            let who = "fault".to_string();
+            moments.borrow_mut().push(NotableEvent { at, who, what, by: By::Host });
+        }
+    }
+
+    pub(super) fn note(&mut self, at: SimTime, host: HostRef, what: String) {
+        self.note_if(true, at, host, what);
+    }
+
+    /// A moment for the timeline, or for a trace alone.
+    fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
+        let who = self.plan.hosts[host.index()].name.clone();
+        let moment = NotableEvent { at, who, what, by: By::Host };
+        match (is_news, &self.moments) {
+            (true, _) => self.tell(moment),
+            (false, Some(moments)) => moments.borrow_mut().push(moment),
+            (false, None) => {}
+        }
+    }
+
+    /// What an operator or user has done, in words.
+    pub(super) fn stepped(&mut self, at: SimTime, step: StepRef, what: String) {
+        self.steps_told.insert(step, self.notable.len());
+        self.tell(NotableEvent { at, who: "operator".into(), what, by: By::Step });
+    }
+
+    /// What came of a step, learnt later.
+    pub(super) fn came_of(&mut self, at: SimTime, step: StepRef, outcome: &str) {
+        let Some(&place) = self.steps_told.get(&step) else { return };
+        let told = &mut self.notable[place].what;
+        if let Some(moments) = &self.moments {
+            let (who, what) = ("operator".into(), format!("of `{told}`: {outcome}"));
+            moments.borrow_mut().push(NotableEvent { at, who, what, by: By::Step });
+        }
+        if told.len() < STEP_TEXT_MAX {
+            told.push_str("; ");
+            told.push_str(outcome);
+        }
+    }
+
+    /// Every moment worth telling goes through here: into the timeline, from which summary, page, charts and
+    /// JSON have it, and into the trace.
+    fn tell(&mut self, moment: NotableEvent) {
+        if let Some(moments) = &self.moments {
+            moments.borrow_mut().push(moment.clone());
+        }
+        // Steps are as many as the scenario has, and never left out.
+        match moment.by == By::Step || self.notable.len() < NOTABLE_MAX + self.steps_told.len() {
+            true => self.notable.push(moment),
+            false => self.notable_left_out += 1,
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! What is true of WINS servers: which run and with what, how much waits for them, what they lack at the end.
+
+use super::measures::{OfServer, places_of};
+use super::news::{RecordLook, WinsNews};
+use super::now::{serving, waiting, wins_at};
+use crate::base::SimTime;
+use crate::measure::ExpectationResult;
+use crate::scenario::{Audience, HostRef, Plan, Witness};
+use crate::sim::cpu::NAME_CHANGES;
+use crate::sim::{Death, Happening, What, World};
+use crate::wins::{NameKind, Observation, RecordState, VersionId};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+struct WinsWitness {
+    plan: Arc<Plan>,
+    servers: Vec<HostRef>,
+    /// By host.
+    places: Vec<Option<u32>>,
+    /// By server: what was told of its queue last.
+    waiting: Vec<f64>,
+}
+
+pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+    let servers: Vec<HostRef> = plan.wins_servers().collect();
+    let waiting = vec![f64::NAN; servers.len()];
+    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places: places_of(plan)?, waiting }))
+}
+
+impl Witness for WinsWitness {
+    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
+        let host = HostRef(happening.host.0);
+        let Some(place) = self.places[host.index()] else { return };
+        if let What::Down(how) = happening.what {
+            if how != Death::ShutDown {
+                out.note(host, how.words().into());
+            }
+            self.settled(happening.at, Some(host), world, out);
+        }
+        match happening.what.news() {
+            Some(WinsNews::Up) => opened(host, world, out),
+            Some(WinsNews::Down) => {
+                // Another node may have taken it over before this one knew.
+                let node = HostRef(serving(self.servers[place as usize], &self.plan, world).0);
+                if node != host {
+                    opened(node, world, out);
+                }
+            }
+            Some(&WinsNews::Observed(Observation::Conflict { name, incoming, kept })) => {
+                let wins = world.host(host.id()).wins();
+                let record = wins.and_then(|w| w.core().names.get(&name, &Default::default()));
+                // The owner of a normal group is whoever was pulled last (MS-WINSRA figure 5): no news.
+                if record.is_none_or(|record| record.kind != NameKind::Group) {
+                    let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
+                    out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
+                }
+            }
+            Some(WinsNews::Observed(_)) => self.look_at_queue(place as usize, world, out),
+            Some(WinsNews::Record(..) | WinsNews::Committed) | None => {}
+        }
+    }
+
+    fn settled(
+        &mut self,
+        _: SimTime,
+        worked: Option<HostRef>,
+        world: &World,
+        out: &mut dyn Audience,
+    ) {
+        let place = worked.and_then(|host| self.places[host.index()]);
+        if let Some(place) = place.filter(|&place| self.waiting[place as usize] > 0.0) {
+            self.look_at_queue(place as usize, world, out);
+        }
+    }
+
+    fn end(&mut self, _: SimTime, world: &World, out: &mut dyn Audience) -> Vec<ExpectationResult> {
+        for server in &self.servers {
+            let nodes = self.plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
+            let hosts = nodes.unwrap_or(std::slice::from_ref(server)).iter();
+            let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
+            let longest = hardware.map(|one| one.cpu().longest[NAME_CHANGES]).max().unwrap_or(0);
+            out.tell(*server, What::told(&OfServer::LongestQueue(longest as u64)));
+            // Of a server that is down nobody can tell what it has.
+            let Some(there) = wins_at(*server, &self.plan, world) else { continue };
+            let sources = self.sources_of(*server).into_iter();
+            for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
+                let (owner, names) = (source.core().own, &source.core().names);
+                let next = VersionId(there.core().names.maximum(owner).0.saturating_add(1));
+                for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
+                    if record.state != RecordState::Released && !record.is_deserted() {
+                        out.tell(*server, What::told(&OfServer::Lacks(owner, record.version)));
+                    }
+                }
+            }
+        }
+        Vec::new()
+    }
+
+    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
+        Some(match happening.what.news()? {
+            WinsNews::Up => format!("WINS starts on {host}"),
+            WinsNews::Down => format!("WINS ends on {host}"),
+            WinsNews::Record(name, _) => format!("the record of {name} on {host} is another"),
+            WinsNews::Observed(_) => format!("WINS on {host} has other records"),
+            WinsNews::Committed => return None,
+        })
+    }
+
+    fn server_at(&self, address: Ipv4Addr) -> Option<String> {
+        let server = self.servers.iter().find(|one| self.plan.server_address(**one) == address)?;
+        Some(self.plan.server_name(*server))
+    }
+
+    fn shows_registry(&self, host: HostRef) -> bool {
+        self.places[host.index()].is_some()
+    }
+}
+
+impl WinsWitness {
+    fn look_at_queue(&mut self, place: usize, world: &World, out: &mut dyn Audience) {
+        let server = self.servers[place];
+        let now = waiting(world.host(serving(server, &self.plan, world)));
+        if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
+            out.tell(server, What::told(&OfServer::Waiting(now)));
+        }
+    }
+
+    /// The servers whose records reach this one, its partners' partners included.
+    fn sources_of(&self, server: HostRef) -> BTreeSet<HostRef> {
+        let plan = &self.plan;
+        let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);
+        while let Some(to) = next.pop() {
+            let sends = |from: &HostRef| {
+                let pulled =
+                    plan.wins_of(to).is_some_and(|w| w.pull_from.iter().any(|p| p.host == *from));
+                let told =
+                    plan.wins_of(*from).is_some_and(|w| w.push_to.iter().any(|p| p.host == to));
+                pulled || told
+            };
+            let more: Vec<HostRef> = self.servers.iter().copied().filter(sends).collect();
+            next.extend(more.into_iter().filter(|from| found.insert(*from)));
+        }
+        found.remove(&server);
+        found
+    }
+}
+
+fn opened(host: HostRef, world: &World, out: &mut dyn Audience) {
+    let Some(wins) = world.host(host.id()).wins() else { return };
+    let looks = wins.core().names.iter().map(|record| (record.name, RecordLook::of(Some(record))));
+    out.tell(host, What::told(&OfServer::Opened(looks.collect())));
+}
