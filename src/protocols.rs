@@ -3,21 +3,17 @@
 
 use crate::cluster::world::{CLUSTER, REPAIRS};
 use crate::nbt::world::NBT;
-use crate::scenario::grammar::Key;
-use crate::scenario::{Of, Word};
+use crate::scenario::grammar::{Key, Placed};
+use crate::scenario::{Installed, Of, Setup, Word};
 use crate::wins::world::WINS;
 
-pub(crate) use crate::cluster::world::measures::RULES;
-pub(crate) use crate::cluster::world::now::{is_owned, owner_now};
-pub use crate::cluster::world::words::PARAMETERS as CLUSTER_PARAMETERS;
-pub use crate::nbt::world::words::PARAMETERS as NBT_PARAMETERS;
 pub(crate) use crate::scenario::Protocol;
-pub use crate::wins::world::words::PARAMETERS as WINS_PARAMETERS;
 
 /// All protocols, and what belongs to none. Their words come in this order, in messages too.
 static ALL: &[&Protocol] = &[
     &WINS,
     &NBT,
+    &crate::nameserver::world::scenario::NAMES,
     &crate::story::COMMON,
     &crate::story::REGISTRIES,
     &CLUSTER,
@@ -38,4 +34,16 @@ pub fn words<T>(of: Of<T>) -> impl Iterator<Item = &'static Word<T>> {
 /// Their keys.
 pub fn keys<T>(of: Of<T>) -> impl Iterator<Item = &'static Key> {
     words(of).map(|word| &word.key)
+}
+
+/// What they set up.
+pub(crate) fn setups() -> impl Iterator<Item = &'static dyn Setup> {
+    protocols().filter_map(|protocol| protocol.setup)
+}
+
+/// The keys that they bring to a table: those of what they set up, and those of its services.
+pub(crate) fn brought(table: &str, services: Of<Installed>) -> Vec<Placed> {
+    let all = setups().flat_map(Setup::keys).filter(|brought| brought.to == table);
+    let placed = all.flat_map(|brought| brought.keys.iter().map(|key| (brought.behind, key)));
+    placed.chain(keys(services).map(|key| ("", key))).collect()
 }

@@ -142,7 +142,7 @@ impl Director {
             kind::BOOT | kind::BACK => stage.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
-                occurrence.begin(&mut stage);
+                self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
                 if let Some(until) = occurrence.until {
                     let actor = stage.lasting.places.fault_actors[occurrence.fault.index()];
                     stage.sched.schedule(until, actor, kind::END | index as u32);
@@ -151,7 +151,7 @@ impl Director {
             kind::END => self.occurrences[index].end(&mut stage),
             kind::STEP => {
                 let step = StepRef(index as u32);
-                self.told.push((step, stage.make(step)));
+                self.told.push((step, self.plan.steps[step.index()].make(step, &mut stage)));
             }
             kind::WORK => {
                 let workload = &self.plan.workloads[index].what;

@@ -3,7 +3,6 @@
 //! runs many, on as many threads as wanted.
 
 mod build;
-mod build_cluster;
 mod damage;
 mod director;
 mod each_entry;

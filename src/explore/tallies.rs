@@ -10,7 +10,7 @@ use crate::measure::figures::value as in_words;
 use crate::measure::lookups::Answer;
 use crate::measure::{Measure, Verdict, catalogue, faults};
 use crate::scenario::{
-    Figure, HostRef, Limit, Measured, Stretch, Tally, Value, View, grows_within,
+    Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View, grows_within,
 };
 
 /// Look-ups counted within a stretch.
@@ -205,7 +205,7 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
         _ if *figure == Figure::Count => format!("{which} "),
         _ => String::new(),
     };
-    let bound = |word: &str, value: &Option<Value>| {
+    let bound = |word: &str, value: &Option<LimitValue>| {
         value.map(|value| format!("{word} {}", in_words(in_unit(value), unit)))
     };
     let bounds: Vec<String> =
@@ -228,11 +228,11 @@ fn not_recovered(name: &str, measures: &[Measure]) -> f64 {
 }
 
 /// A limit in the unit of measures: seconds, a number, per cent.
-fn in_unit(value: Value) -> f64 {
+fn in_unit(value: LimitValue) -> f64 {
     match value {
-        Value::Duration(d) => d.as_secs_f64(),
-        Value::Count(n) => n as f64,
-        Value::Share(odds) => {
+        LimitValue::Duration(d) => d.as_secs_f64(),
+        LimitValue::Count(n) => n as f64,
+        LimitValue::Share(odds) => {
             f64::from(odds.numerator) * 100.0 / f64::from(odds.denominator.max(1))
         }
     }
@@ -264,17 +264,17 @@ mod tests {
             let measured = Measured { name: name.into(), figure, limit };
             judge_measure(&measured, Mode::Always, &measures)
         };
-        let (verdict, said) = judged("wins.answered_yes", Figure::Max, Value::Count(3));
+        let (verdict, said) = judged("wins.answered_yes", Figure::Max, LimitValue::Count(3));
         assert_eq!(
             (verdict, &said[..]),
             (Verdict::Fail, "wins.answered_yes: 157, wanted at most 3")
         );
-        let said = judged("net.bytes", Figure::Max, Value::Count(100_000)).1;
+        let said = judged("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
         assert_eq!(said, "net.bytes: 2,244 bytes, wanted at most 100,000 bytes");
-        let limit = Value::Duration(SimDuration::from_secs(5));
+        let limit = LimitValue::Duration(SimDuration::from_secs(5));
         let said = judged("lookup.time", Figure::P90, limit).1;
         assert_eq!(said, "lookup.time: p90 of 125 values 2 s, wanted at most 5 s");
-        let said = judged("events.4319", Figure::Max, Value::Count(0)).1;
+        let said = judged("events.4319", Figure::Max, LimitValue::Count(0)).1;
         assert_eq!(said, "events.4319: 0, wanted at most 0");
         assert!(judged("replication.lag", Figure::Max, limit).0 == Verdict::NotJudged);
     }
@@ -282,7 +282,7 @@ mod tests {
     #[test]
     fn too_much_is_too_much_for_good_only_of_what_cannot_fall() {
         let broken = |name: &str| {
-            let at_most = Some(Value::Duration(SimDuration::from_secs(1)));
+            let at_most = Some(LimitValue::Duration(SimDuration::from_secs(1)));
             let limit = Limit { at_least: None, at_most };
             let name = name.to_string();
             measure_is_final(&Measured { name, figure: Figure::Max, limit }, false)

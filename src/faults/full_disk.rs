@@ -20,6 +20,7 @@ pub(super) const FULL_DISK: Word<Fault> = word(
             }
         };
         let fault = Fault::at_each(hosts.clone(), says, begin, end);
-        Some(fault.idle(move |build| idle_disks(&hosts, build)))
+        build.idle_if(move |build| idle_disks(&hosts, build));
+        Some(fault)
     },
 );

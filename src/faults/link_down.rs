@@ -11,10 +11,11 @@ pub(super) const LINK_DOWN: Word<Fault> = word(
         let same = links.clone();
         let fault = Fault::new(says, move |hit, stage| {
             for link in &links {
-                hit.breaks(Carrier::Link(stage.lasting.places.links[link.index()]), stage);
+                hit.breaks(Carrier::Link(link.id()), stage);
             }
             Undo::NOTHING
         });
-        Some(fault.idle(move |build| build.idle_links(&same)))
+        build.idle_if(move |build| build.idle_links(&same));
+        Some(fault)
     },
 );

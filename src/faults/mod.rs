@@ -51,7 +51,8 @@ pub static FAULTS: &[Word<Fault>] = &[
 
 /// Why nothing comes of a fault of disks on which nobody writes.
 fn idle_disks(hosts: &HostTarget, build: &Build<'_>) -> Option<(String, &'static str)> {
-    let is_idle = |host| !build.plan.has_registry(host) && !build.plan.has_server(host);
+    let is_idle =
+        |host| !build.plan.has_registry(host) && !build.plan.hosts[host.index()].has_server;
     hosts.hosts.iter().copied().all(is_idle).then(|| {
         let message = "this fault does nothing: these hosts write nothing to a disk".to_string();
         (message, "name a server, or a host with a `registry` or a `service`")

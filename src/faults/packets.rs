@@ -31,12 +31,13 @@ pub(super) fn impaired(
     let says = format!("{what} on {} {fate}", on.says(&build.words()));
     let links = if let Scope::Links(links) = &on { links.clone() } else { Vec::new() };
     let fault = Fault::new(says, move |hit, stage| {
-        for scope in on.rules(stage) {
+        for scope in on.rules() {
             hit.rule("", RuleEffect::Impair { scope, how }, stage);
         }
         Undo::NOTHING
     });
-    Some(fault.idle(move |build| if links.is_empty() { None } else { build.idle_links(&links) }))
+    build.idle_if(move |build| if links.is_empty() { None } else { build.idle_links(&links) });
+    Some(fault)
 }
 
 /// Links, subnets or hosts; all of one sort.
@@ -80,15 +81,10 @@ impl Scope {
         }
     }
 
-    fn rules(&self, stage: &Stage<'_>) -> Vec<RuleScope> {
-        let places = &stage.lasting.places;
+    fn rules(&self) -> Vec<RuleScope> {
         match self {
-            Scope::Links(links) => {
-                links.iter().map(|l| RuleScope::Link(places.links[l.index()])).collect()
-            }
-            Scope::Subnets(subnets) => {
-                subnets.iter().map(|s| RuleScope::Subnet(places.subnets[s.index()])).collect()
-            }
+            Scope::Links(links) => links.iter().map(|l| RuleScope::Link(l.id())).collect(),
+            Scope::Subnets(subnets) => subnets.iter().map(|s| RuleScope::Subnet(s.id())).collect(),
             Scope::Hosts(hosts) => hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(),
         }
     }

@@ -48,7 +48,7 @@ fn partition(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
         _ => return None,
     };
     let (from, to) = (Side::read(build, from_node), Side::read(build, to_node));
-    let mut hosts = (0..build.plan.hosts.len() as u32).map(HostRef);
+    let mut hosts = build.plan.host_refs();
     if let Some(host) = hosts.find(|&host| from.has(host, build) && to.has(host, build)) {
         let name = build.plan.hosts[host.index()].name.clone();
         build.mistake(to_node.span, format!("host `{name}` is on both sides"));
@@ -57,7 +57,7 @@ fn partition(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
         (if one_way { "does not reach" } else { "is cut off from" }, build.words());
     let says = format!("{} {arrow} {}", from.says(&words), to.says(&words));
     Some(Fault::new(says, move |hit, stage| {
-        let (from, to) = (from.members(stage), to.members(stage));
+        let (from, to) = (from.members(), to.members());
         hit.rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, stage);
         Undo::NOTHING
     }))
@@ -89,10 +89,9 @@ impl Side {
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
     }
 
-    fn members(&self, stage: &Stage<'_>) -> Members {
-        let subnets = &stage.lasting.places.subnets;
+    fn members(&self) -> Members {
         Members {
-            subnets: self.subnets.iter().map(|subnet| subnets[subnet.index()]).collect(),
+            subnets: self.subnets.iter().map(|subnet| subnet.id()).collect(),
             hosts: self.hosts.iter().map(|host| ActorId(host.0)).collect(),
         }
     }

@@ -1,6 +1,7 @@
 //! A dead router: it forwards nothing.
 
 use super::*;
+use crate::scenario::RouterRef;
 
 pub(super) const ROUTER_DOWN: Word<Fault> = word(
     key("router_down", Refs("router"), "Routers forward nothing."),
@@ -14,7 +15,7 @@ pub(super) const ROUTER_DOWN: Word<Fault> = word(
         let says = format!("router {} forwards nothing", names.join(", "));
         Some(Fault::new(says, move |hit, stage| {
             for &router in &routers {
-                hit.breaks(Carrier::Router(stage.lasting.places.routers[router as usize]), stage);
+                hit.breaks(Carrier::Router(RouterRef(router).id()), stage);
             }
             Undo::NOTHING
         }))

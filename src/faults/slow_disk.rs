@@ -24,7 +24,8 @@ pub(super) const SLOW_DISK: Word<Fault> = word(
             set(host, stage);
         };
         let fault = Fault::at_each(hosts.clone(), says, begin, end);
-        Some(fault.idle(move |build| idle_disks(&hosts, build)))
+        build.idle_if(move |build| idle_disks(&hosts, build));
+        Some(fault)
     },
 );
 

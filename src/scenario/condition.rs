@@ -1,11 +1,12 @@
 //! Conditions: what must hold, or must not, and how that is seen. Which there are stands in `story` and in
 //! the folders of protocols.
 
-use super::expectation::{Figure, Limit};
 use super::explain::amounts::time;
 use super::facts::Facts;
-use super::plan::{HostRef, Plan};
+use super::limits::{Figure, Limit};
+use super::plan::Plan;
 use super::step::Step;
+use super::types::HostRef;
 use super::witness::{Ended, Witness};
 use crate::base::{Odds, SimDuration, SimTime};
 use crate::measure::Watcher;

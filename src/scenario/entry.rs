@@ -3,12 +3,8 @@
 //! A fault or a step is an entry of its own, unless it shares one with others (`each_of`): then they belong
 //! together, and the entry is all of them.
 
-use super::fault::FaultRef;
 use super::plan::Plan;
-use super::step::StepRef;
-use super::workload::WorkloadRef;
-
-pub use super::types::{BundlePlan, BundleRef};
+use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
 /// Something that a scenario makes happen.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

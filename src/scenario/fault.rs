@@ -1,20 +1,13 @@
 //! Faults of a plan: what breaks, when, and for how long. Which there are stands in `faults` and in the
 //! folders of protocols.
 
-use super::entry::BundleRef;
-use super::lower::{Build, Idle};
 use super::occurrence::{Occurrence, Undo};
-use super::plan::{DurationRange, HostRef, index_type};
 use super::stage::Stage;
 use super::target::HostTarget;
+use super::types::{BundleRef, DurationRange, HostRef};
 use crate::base::{SimDuration, SimTime};
 use crate::sim::{Life, World};
 use std::sync::Arc;
-
-index_type!(
-    /// An index into [`Plan::faults`](super::Plan::faults).
-    FaultRef
-);
 
 /// A fault.
 #[derive(Debug)]
@@ -34,6 +27,18 @@ pub struct FaultPlan {
 }
 
 impl FaultPlan {
+    /// Begins an occurrence of it.
+    pub fn begin(&self, hit: &mut Occurrence, stage: &mut Stage<'_>) {
+        hit.label.clone_from(&self.label);
+        if let Some(target) = &self.what.hosts {
+            // Whoever is meant by words about this moment is hit until the end.
+            hit.hosts = target.now(&hit.hosts, stage.world);
+        }
+        hit.in_vain = (self.what.in_vain)(&hit.hosts, stage.world);
+        hit.packets = Some((stage.world.net.totals().sent, None));
+        hit.undo = (self.what.begin)(hit, stage);
+    }
+
     /// How long it lasts, whoever says it; `None` for the rest of the run, and for faults that are over at
     /// once.
     pub fn length(&self) -> Option<DurationRange> {
@@ -72,7 +77,6 @@ pub struct Fault {
     /// Begins an occurrence, and says what its end has to undo.
     pub(crate) begin: Box<dyn Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync>,
     pub(crate) in_vain: InVain,
-    pub(crate) idle: Idle,
 }
 
 /// Why a fault does nothing to any of the hosts it is about to hit, in words that go behind their names.
@@ -91,7 +95,6 @@ impl Fault {
             usual_length: None,
             begin: Box::new(begin),
             in_vain: Box::new(|_, _| None),
-            idle: Box::new(|_| None),
         }
     }
 
@@ -127,14 +130,6 @@ impl Fault {
         why: impl Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync + 'static,
     ) -> Fault {
         Fault { in_vain: Box::new(why), ..self }
-    }
-
-    /// Nothing ever comes of it in a scenario where this says why.
-    pub fn idle(
-        self,
-        why: impl Fn(&Build<'_>) -> Option<(String, &'static str)> + Send + Sync + 'static,
-    ) -> Fault {
-        Fault { idle: Box::new(why), ..self }
     }
 }
 

@@ -9,49 +9,30 @@ use super::check::meant_key;
 use super::diagnose::{Basis, Mistake, Mistakes, nearest};
 use super::document::{Entry, Node, Span, Table, Value};
 use super::expand::matches;
+use super::grammar::{Kind, Spec};
 use super::language::SCENARIO;
 use super::lower::{ReadFile, lower, made_label, made_step_label};
 use super::plan::Plan;
+use super::setup::Sort;
 use super::vary::{Axis, axes};
 use crate::measure::definition::slug;
+use crate::protocols::setups;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Sorts of things, those first on which the others stand.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Sort {
-    Subnet,
-    Router,
-    Link,
-    Domain,
-    Host,
-    Cluster,
-    /// A disk, group or resource of a cluster.
-    Part,
-    Workload,
-    /// A fault or step.
-    Happening,
-    Expectation,
-}
-
-const SORTS: [(&str, Sort); 10] = [
+const SORTS: [(&str, Sort); 8] = [
     ("subnet", Sort::Subnet),
     ("router", Sort::Router),
     ("link", Sort::Link),
-    ("domain", Sort::Domain),
     ("host", Sort::Host),
-    ("cluster", Sort::Cluster),
     ("workload", Sort::Workload),
     ("fault", Sort::Happening),
     ("step", Sort::Happening),
     ("expect", Sort::Expectation),
 ];
 
-/// Tables of a host or cluster whose keys are names.
-const NAMED: [&str; 4] = ["group", "resource", "disk", "service"];
-
 struct Thing<'a> {
     sort: Sort,
-    /// The cluster, group or host in which it is.
+    /// The thing in which it is.
     inside: Option<usize>,
     /// What other parts of the file can call it.
     names: Vec<String>,
@@ -85,6 +66,10 @@ struct File<'a> {
     tables: Vec<(Vec<&'a str>, Option<Slot>)>,
     /// Keys with a mistake.
     faulty: BTreeSet<Slot>,
+    /// Keys of the language below which stand things with names, such as a host's services.
+    with_parts: Vec<&'static str>,
+    /// Those below which other things are named by keys, such as the subnets of a host's adapters.
+    with_references: Vec<&'static str>,
 }
 
 /// Turns a document into a plan, and tells each mistake of it once. Complete only if none was added.
@@ -142,6 +127,11 @@ fn drop_followers(root: &Table, shapes: usize, out: &mut Mistakes) {
 impl<'a> File<'a> {
     fn read(root: &'a Table) -> File<'a> {
         let mut file = File::default();
+        for key in SCENARIO.all_keys() {
+            if let Kind::Named(_, Kind::Table(spec)) = key.kind {
+                file.learn(spec);
+            }
+        }
         for entry in &root.entries {
             // What stands below a misspelt `host` is hosts all the same.
             let key = match SCENARIO.find(&entry.key) {
@@ -149,6 +139,7 @@ impl<'a> File<'a> {
                 None => meant_key(&entry.key, &SCENARIO),
             };
             let sort = SORTS.iter().find(|(name, _)| Some(*name) == key).map(|(_, sort)| *sort);
+            let sort = sort.or_else(|| setups().find_map(|setup| setup.sort_of(key?)));
             let from = file.things.len();
             match (&entry.node.value, sort) {
                 (Value::Table(named), Some(sort)) => {
@@ -174,6 +165,22 @@ impl<'a> File<'a> {
         }
         file.places.sort_by_key(|place| (place.source, place.start));
         file
+    }
+
+    /// Finds the keys of a thing whose own keys are names.
+    fn learn(&mut self, spec: &Spec) {
+        for key in spec.all_keys() {
+            match key.kind {
+                Kind::Named(_, Kind::Table(part)) => {
+                    self.with_parts.push(key.name);
+                    self.learn(part);
+                }
+                Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
+                    self.with_references.push(key.name)
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Something with a name, and everything in it.
@@ -207,8 +214,9 @@ impl<'a> File<'a> {
         let mut stands_on = Vec::new();
         for entry in node.table().map_or(&[][..], |table| &table.entries) {
             stands_on.extend(entry.node.items().iter().filter_map(Node::text));
-            // Networks of a cluster and adapters of a host are named by keys.
-            if let (Some(inner), "networks" | "also_on") = (entry.node.table(), &*entry.key) {
+            if let Some(inner) = entry.node.table()
+                && self.with_references.contains(&&*entry.key)
+            {
                 stands_on.extend(inner.entries.iter().map(|entry| &*entry.key));
             }
         }
@@ -262,10 +270,10 @@ impl<'a> File<'a> {
         }
     }
 
-    /// Whether a key of a host or cluster, perhaps misspelt, has a table of things with names.
+    /// Whether a key of a thing, perhaps misspelt, has a table of things with names.
     fn has_parts(&self, thing: usize, key: &str) -> bool {
-        matches!(self.things[thing].sort, Sort::Host | Sort::Cluster | Sort::Part)
-            && (NAMED.contains(&key) || nearest(key, NAMED.into_iter()).is_some())
+        matches!(self.things[thing].sort, Sort::Host | Sort::Joined | Sort::Part)
+            && nearest(key, self.with_parts.iter().copied()).is_some()
     }
 
     /// The key or value at which a mistake points, or in which it does.
@@ -371,15 +379,13 @@ impl Thing<'_> {
     fn is_meant(&self, text: &str) -> bool {
         let text = text.trim();
         match text {
-            "hosts" | "clients" | "wins-servers" | "wins servers" => {
-                return matches!(self.sort, Sort::Host | Sort::Cluster);
+            "hosts" | "clients" => {
+                return matches!(self.sort, Sort::Host | Sort::Joined);
             }
             "heal" => return self.sort == Sort::Happening,
             _ => {}
         }
-        let set =
-            ["both-nodes", "all-nodes", "quorum-owner"].iter().any(|word| text.contains(word));
-        if set && self.sort == Sort::Cluster {
+        if setups().any(|setup| setup.may_mean(text, self.sort)) {
             return true;
         }
         let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));

@@ -109,14 +109,34 @@ pub struct Spec {
     /// Keys of which exactly one must be there.
     pub choices: &'static [Choice],
     /// Keys that protocols bring.
-    pub brought: fn() -> Vec<&'static Key>,
+    pub brought: fn() -> Vec<Placed>,
+}
+
+/// A key, after the name of that behind which messages list it; without one it comes last.
+pub type Placed = (&'static str, &'static Key);
+
+/// Keys that a protocol brings to a table of the language.
+pub struct Brought {
+    /// The table, by what it is: `a host`.
+    pub to: &'static str,
+    /// The key there behind which messages list them, as those most used come first; empty for the end.
+    pub behind: &'static str,
+    /// The keys.
+    pub keys: &'static [Key],
 }
 
 impl Spec {
     /// Every key, those of choices included.
     pub fn all_keys(&self) -> impl Iterator<Item = &'static Key> + use<> {
         let chosen = self.choices.iter().flat_map(|choice| (choice.keys)());
-        chosen.chain(self.keys).chain(self.more).chain((self.brought)())
+        let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();
+        let mut end = all.len();
+        for (behind, key) in (self.brought)().into_iter().rev() {
+            let place = all[..end].iter().position(|own| own.name == behind);
+            all.insert(place.map_or(end, |place| place + 1), key);
+            end += usize::from(place.is_some());
+        }
+        all.into_iter()
     }
     /// Whether a key stands beside what an entry is about, such as when it happens.
     pub fn is_beside(&self, name: &str) -> bool {
@@ -130,11 +150,8 @@ impl Spec {
     pub fn find(&self, name: &str) -> Option<&'static Key> {
         self.all_keys().find(|k| k.name == name)
     }
-}
-
-impl Spec {
     /// With the keys that protocols bring.
-    pub const fn with(self, brought: fn() -> Vec<&'static Key>) -> Spec {
+    pub const fn with(self, brought: fn() -> Vec<Placed>) -> Spec {
         Spec { brought, ..self }
     }
 }

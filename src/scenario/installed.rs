@@ -1,7 +1,8 @@
 //! Services of hosts and routers that protocols bring: what a key of an entry comes to.
 
 use super::facts::Facts;
-use super::plan::{HostRef, Plan};
+use super::types::HostRef;
+use super::world_plan::WorldPlan;
 use crate::sim::World;
 use crate::sim::kernel::Kernel;
 
@@ -9,21 +10,21 @@ use crate::sim::kernel::Kernel;
 pub struct Installed {
     /// What it is, in words.
     pub says: String,
-    /// Whether it starts before NetBT does, because that needs what it brings.
+    /// Whether it starts before all others, because they need what it brings.
     pub is_first: bool,
     /// Whether it works on its host's processor and disk.
     pub is_server: bool,
     /// What it tells of itself.
     pub facts: Facts,
     /// Installs it on a host.
-    pub install: Box<dyn Fn(&Plan, HostRef, &mut World, &mut Kernel) + Send + Sync>,
+    pub install: Box<dyn Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync>,
 }
 
 impl Installed {
-    /// A service that starts behind NetBT.
+    /// A service that starts behind those that protocols set up.
     pub fn new(
         says: String,
-        install: impl Fn(&Plan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
+        install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
     ) -> Installed {
         Installed {
             says,

@@ -6,10 +6,11 @@
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{Node, Span, Table, with_override};
+use super::document::{Node, Span, Table};
 use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
+use super::paths::with_override;
 
 /// Checks `cure` and `harm`: with either, the scenario must be as sound as without. Mistakes of the file
 /// itself are in `out` already.

@@ -5,7 +5,6 @@
 //! what does not hold together never comes out at all.
 
 mod check;
-mod cluster;
 mod condition;
 pub(crate) mod diagnose;
 pub(crate) mod document;
@@ -17,19 +16,21 @@ mod facts;
 mod fault;
 mod followers;
 pub(crate) mod grammar;
-mod holders;
 mod installed;
 mod kb;
 pub(crate) mod language;
+mod limits;
 mod load;
 mod lower;
 mod occurrence;
 mod overrides;
 pub(crate) mod parameters;
+mod paths;
 mod plan;
-mod program;
 mod reference;
+mod registry_file;
 mod schema;
+mod setup;
 mod stage;
 mod step;
 mod target;
@@ -40,50 +41,53 @@ mod vary;
 mod witness;
 mod word;
 mod workload;
+mod world_plan;
 
-pub use cluster::{ClusterPlan, ClusterRef, SharedDiskPlan};
 pub(crate) use condition::{
     Condition, Each, How, Measured, Stretch, Tally, View, grows_within, odd_one, times_within,
 };
 pub use diagnose::{Mistake, Mistakes, closing_line, nearest};
 pub use document::Span;
-pub use entry::{BundlePlan, BundleRef, EntryRef};
-pub use expectation::{
-    Amount, CountRange, ExpectKind, ExpectPlan, Figure, Limit, Moment, Period, Value,
-};
-pub(crate) use explain::{Words, amounts, data_of, notifies, pulls, start_switches, value_name};
+pub use entry::EntryRef;
+pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
+pub(crate) use explain::{Words, amounts, changes, data_of, host_row, value_name};
 pub use explain::{explain, hosts_by_name, hosts_in_words};
-pub(crate) use facts::{Boots, Edits, GivenUp, LookedUp, Moves, Named, NewPartners};
+pub(crate) use facts::{Boots, Edits, Moves};
 pub(crate) use fault::{Fault, off_already};
-pub use fault::{FaultPlan, FaultRef, FaultSchedule};
-pub use holders::{Holders, LookupTarget};
+pub use fault::{FaultPlan, FaultSchedule};
 pub use installed::{Installed, InstalledPlan};
+pub use limits::{Amount, CountRange, Figure, Limit, LimitValue};
 pub use load::{SweepPlan, load, load_file, load_sweep};
-pub(crate) use lower::Build;
+pub(crate) use lower::{Build, in_capitals};
 pub(crate) use occurrence::{Occurrence, Undo};
-pub use plan::{
-    Boot, Changed, ClockPlan, DomainPlan, DomainRef, DurationRange, GroupPlan, GroupRef, HostPlan,
-    HostProfile, HostRef, InterfacePlan, LinkPlan, LinkRef, MediumPlan, NbtPlan, NbtRole, OwnName,
-    PlainNbt, Plan, PullPlan, PushPlan, RouterPlan, RouterRef, StaticFile, StaticKind, StaticPlan,
-    SubnetPlan, SubnetRef, WinsPlan,
-};
-pub use program::{NeedPlan, ProgramPlan, RegistryFile, WriteData, WritePlan};
+pub use plan::Plan;
 pub use reference::reference;
+pub use registry_file::RegistryFile;
+pub(crate) use registry_file::{Origin, STAYS, Values, known_key, service_key};
 pub use schema::schema;
+pub(crate) use setup::{Explained, IdleService, IfOwn, Pass, RawWorld, Row, Setup, Sort};
+pub use step::StepPlan;
 pub(crate) use step::{Gone, Step};
-pub use step::{StepPlan, StepRef};
+pub(crate) use types::index_type;
+pub use world_plan::{
+    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, InterfacePlan, LinkPlan, Part, Parts,
+    RouterPlan, SubnetPlan, WorldPlan,
+};
 
 pub(crate) use stage::{LATER, Lasting, Places, Stage, away};
-pub use target::{Choose, HostTarget};
+pub use target::{Choose, HostTarget, Whoever};
 pub(crate) use target::{JUDGED_NODES, NODES};
-pub use types::{KbPlan, VaryPlan, VaryValue};
+pub use types::{
+    BundlePlan, BundleRef, Changed, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, LinkRef,
+    RouterRef, StepRef, SubnetRef, VaryPlan, VaryValue, WorkloadRef,
+};
 pub use vary::SMALL_PICK as SMALL;
 pub(crate) use witness::{Audience, Ended, Witness};
 pub(crate) use word::word;
 pub use word::{Of, Word};
 pub(crate) use word::{Protocol, Ruling, Watching};
 pub(crate) use workload::{Next, Probe, Source, Workload};
-pub use workload::{ProbePlan, WorkloadPlan, WorkloadRef};
+pub use workload::{ProbePlan, WorkloadPlan};
 
 /// The calendar time at the start of a run unless the file says otherwise: Monday, 2 March 1998, 00:00 UTC,
 /// in seconds since 1970.

@@ -3,9 +3,8 @@
 //! Rules of the network, and links and routers that are down, are remembered and taken back here. Packets
 //! that they stop are only counted, never used.
 
-use super::fault::FaultRef;
-use super::plan::HostRef;
 use super::stage::{Lasting, Stage};
+use super::types::{FaultRef, HostRef};
 use crate::base::{ActorId, SimTime};
 use crate::measure::PacketsHit;
 use crate::net::{Carrier, Rule, RuleEffect, RuleId};
@@ -34,7 +33,9 @@ pub struct Occurrence {
     broken: Vec<Carrier>,
     /// Packets that its hosts had missed, for faults that silence them.
     missed: Counted,
-    undo: Undo,
+    pub(super) undo: Undo,
+    /// That of its fault, once it has begun.
+    pub(super) label: String,
 }
 
 /// What the end of an occurrence undoes, beyond what it does to packets.
@@ -76,19 +77,8 @@ impl Occurrence {
             broken: Vec::new(),
             missed: None,
             undo: Undo::NOTHING,
+            label: String::new(),
         }
-    }
-
-    /// Begins it.
-    pub fn begin(&mut self, stage: &mut Stage<'_>) {
-        let fault = &stage.plan.faults[self.fault.index()].what;
-        if let Some(target) = &fault.hosts {
-            // Whoever is meant by words about this moment is hit until the end.
-            self.hosts = target.now(&self.hosts, stage.world);
-        }
-        self.in_vain = (fault.in_vain)(&self.hosts, stage.world);
-        self.packets = Some((stage.world.net.totals().sent, None));
-        self.undo = (fault.begin)(self, stage);
     }
 
     /// Ends it, and undoes what it did.
@@ -111,8 +101,7 @@ impl Occurrence {
     /// Has the network do this to packets until it ends. `more` tells apart several rules of one occurrence,
     /// whose chances are their own.
     pub fn rule(&mut self, more: &str, effect: RuleEffect, stage: &mut Stage<'_>) {
-        let label = &stage.plan.faults[self.fault.index()].label;
-        let name = format!("{label}/{}{more}", self.index);
+        let name = format!("{}/{}{more}", self.label, self.index);
         let rule = Rule { name, begin: stage.now(), end: SimTime::MAX, effect };
         self.rules.push(stage.world.net.add_rule(rule));
     }

@@ -4,7 +4,8 @@
 //! the file, pointing at the override.
 
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{Table, override_value, set, span_of, split_path};
+use super::document::{Table, override_value, span_of};
+use super::paths::{set, split_path};
 use super::vary::{apply_vary, choose};
 
 /// Applies `path=value`, the n-th override (from 1).

@@ -4,8 +4,9 @@
 //! The row in the table of keys and the setter come from that line. A kind that the field's type cannot hold,
 //! and a number beyond it, do not compile; neither does a list that forgets a field of its profile.
 
-use super::document::{Node, Table, Value};
+use super::document::{Entry, Node, Table, Value, write_value};
 use super::grammar::{Key, Kind, key};
+use super::types::Changed;
 use super::values;
 use crate::base::SimDuration;
 
@@ -119,18 +120,41 @@ macro_rules! numbers {
 }
 numbers!(u8 u16 u32 u64 usize);
 
-/// Lets a type be written as words, each of which stands for a value.
+/// A type whose values are written as words.
+pub trait Worded: Copy + PartialEq + 'static {
+    /// The words.
+    const WORDS: &'static [&'static str];
+    /// What each of them stands for.
+    const VALUES: &'static [Self];
+    /// What a key takes that has one.
+    const KIND: Kind = Kind::Word(Self::WORDS);
+}
+
+impl<T: Worded> Setting for T {
+    const WRITTEN: Written = Written::Only(T::KIND);
+    fn read(node: &Node) -> Option<T> {
+        T::WORDS.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
+    }
+}
+
+/// The word for a value.
+pub fn word_of<T: Worded>(value: T) -> &'static str {
+    T::VALUES.iter().position(|known| *known == value).map_or("?", |place| T::WORDS[place])
+}
+
+impl Table {
+    /// The value of a key; absent if it is not there or not valid.
+    pub(crate) fn value<T: Setting>(&self, key: &str) -> Option<T> {
+        T::read(self.get(key)?)
+    }
+}
+
+/// Lets an enum be written as words, each of which stands for a variant.
 macro_rules! words {
-    ($type:ty { $($word:literal => $value:expr,)* }) => {
-        impl $crate::scenario::parameters::Setting for $type {
-            const WRITTEN: $crate::scenario::parameters::Written =
-                $crate::scenario::parameters::Written::Only(Kind::Word(&[$($word),*]));
-            fn read(node: &$crate::scenario::document::Node) -> Option<$type> {
-                match node.text()? {
-                    $($word => Some($value),)*
-                    _ => None,
-                }
-            }
+    ($type:ident { $($word:literal => $variant:ident),* $(,)? }) => {
+        impl $crate::scenario::parameters::Worded for $type {
+            const WORDS: &'static [&'static str] = &[$($word),*];
+            const VALUES: &'static [$type] = &[$($type::$variant),*];
         }
     };
 }
@@ -168,6 +192,23 @@ macro_rules! parameters {
     }};
 }
 pub(crate) use parameters;
+
+/// Sets all parameters of a profile that a table names. Those that were something else come back.
+pub fn set_parameters<P: Clone + PartialEq>(
+    parameters: &Parameters<P>,
+    profile: &mut P,
+    table: &Table,
+) -> Vec<Changed> {
+    let mut changed = Vec::new();
+    for Entry { key, node, .. } in &table.entries {
+        let before = profile.clone();
+        if parameters.set(profile, key, node) && *profile != before {
+            let value = node.text().map_or_else(|| write_value(node), str::to_string);
+            changed.push(Changed { key: key.clone(), value });
+        }
+    }
+    changed
+}
 
 #[cfg(test)]
 mod tests {

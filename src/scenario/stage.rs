@@ -2,11 +2,11 @@
 //! next.
 
 use super::explain::hosts_in_words;
-use super::plan::{HostRef, Plan};
-use super::step::StepRef;
 use super::target::{Choose, HostTarget};
+use super::types::{HostRef, StepRef};
+use super::world_plan::WorldPlan;
 use crate::base::{ActorId, Scheduler, SimTime, Stream, Streams};
-use crate::net::{Carrier, LinkId, RouterId, SubnetId};
+use crate::net::Carrier;
 use crate::sim::kernel::Kernel;
 use crate::sim::{BootTime, DIRECTOR_EVENT, Death, Life, World};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,12 +20,6 @@ pub const LATER: u32 = DIRECTOR_EVENT + (7 << 24);
 /// Where the parts of a plan are in the world.
 #[derive(Clone, Debug)]
 pub struct Places {
-    /// By subnet of the plan.
-    pub subnets: Vec<SubnetId>,
-    /// By router.
-    pub routers: Vec<RouterId>,
-    /// By link.
-    pub links: Vec<LinkId>,
     /// The actor of each fault.
     pub fault_actors: Vec<ActorId>,
     /// The actor of each workload.
@@ -61,7 +55,7 @@ type Later = Box<dyn FnOnce(&mut Stage<'_>)>;
 /// A world, and who acts on it by which plan.
 pub struct Stage<'a> {
     /// The plan.
-    pub plan: &'a Plan,
+    pub plan: &'a WorldPlan,
     /// The world.
     pub world: &'a mut World,
     /// What is to come.
@@ -130,14 +124,12 @@ impl Stage<'_> {
         self.world.boot(id, takes, self.sched);
     }
 
-    /// Makes a step. Returns what was done, in words, with what came of it at once.
-    pub fn make(&mut self, step: StepRef) -> String {
-        let plan = &self.plan.steps[step.index()];
+    /// Makes a step. Returns what came of it at once, in words that go behind its own.
+    pub(super) fn make(&mut self, step: StepRef, act: impl Fn(&mut Stage<'_>)) -> String {
         self.lasting.stepping = Some(step);
-        (plan.what.act)(self);
+        act(self);
         self.lasting.stepping = None;
-        let remarks = self.lasting.remarks.drain(..).map(|remark| format!("; {remark}"));
-        plan.in_words() + &remarks.collect::<String>()
+        self.lasting.remarks.drain(..).map(|remark| format!("; {remark}")).collect()
     }
 
     /// The number of the step that is being made.

@@ -1,20 +1,13 @@
 //! Steps of a plan: what operators and users do, and when. Which there are stands in `story` and in the
 //! folders of protocols.
 
-use super::entry::BundleRef;
 use super::facts::Facts;
-use super::lower::{Build, Idle};
-use super::plan::{HostRef, index_type};
 use super::stage::Stage;
+use super::types::{BundleRef, HostRef, StepRef};
 use crate::base::SimTime;
 use crate::sim::World;
 use std::any::Any;
 use std::sync::Arc;
-
-index_type!(
-    /// An index into [`Plan::steps`](super::Plan::steps).
-    StepRef
-);
 
 /// Something an operator or user does.
 #[derive(Debug)]
@@ -34,6 +27,11 @@ pub struct StepPlan {
 }
 
 impl StepPlan {
+    /// Makes it, as the step of this number. Returns what was done, in words, with what came of it at once.
+    pub fn make(&self, step: StepRef, stage: &mut Stage<'_>) -> String {
+        self.in_words() + &stage.make(step, &self.what.act)
+    }
+
     /// What is done, in the words of `explain`; after its label if the file gives one.
     pub fn in_words(&self) -> String {
         let says = &self.what.says;
@@ -49,8 +47,7 @@ pub struct Step {
     pub by: Vec<HostRef>,
     /// What it tells of itself.
     pub facts: Facts,
-    pub(super) act: Box<dyn Fn(&mut Stage<'_>) + Send + Sync>,
-    pub(super) idle: Idle,
+    act: Box<dyn Fn(&mut Stage<'_>) + Send + Sync>,
     takes_away: Option<Box<dyn Fn(&World) -> Gone + Send + Sync>>,
 }
 
@@ -61,7 +58,7 @@ impl Step {
     /// This is done.
     pub fn new(says: String, act: impl Fn(&mut Stage<'_>) + Send + Sync + 'static) -> Step {
         let (by, facts) = (Vec::new(), Facts::default());
-        Step { says, by, facts, act: Box::new(act), idle: Box::new(|_| None), takes_away: None }
+        Step { says, by, facts, act: Box::new(act), takes_away: None }
     }
 
     /// These hosts do it themselves.
@@ -73,14 +70,6 @@ impl Step {
     pub fn tells(mut self, fact: impl Any + Send + Sync) -> Step {
         self.facts.add(fact);
         self
-    }
-
-    /// Nothing ever comes of it in a scenario where this says why.
-    pub fn idle(
-        self,
-        why: impl Fn(&Build<'_>) -> Option<(String, &'static str)> + Send + Sync + 'static,
-    ) -> Step {
-        Step { idle: Box::new(why), ..self }
     }
 
     /// It takes something away, which needs time: this says whether it is gone.

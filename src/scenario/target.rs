@@ -1,11 +1,9 @@
 //! Hosts that something happens to: all of a set, some that chance draws, or whoever owns something then.
 
-use super::cluster::ClusterRef;
-use super::plan::HostRef;
+use super::types::HostRef;
 use crate::base::Stream;
-use crate::cluster::GroupId;
-use crate::protocols::{is_owned, owner_now};
 use crate::sim::{Host, World};
+use std::sync::Arc;
 
 /// What a key says that takes them: names, or words for whoever owns something at that moment.
 pub const NODES: &str =
@@ -16,7 +14,7 @@ pub const JUDGED_NODES: &str = "Which nodes: names, quorum-owner, owner-of GROUP
      both-nodes, all but owner-of GROUP.";
 
 /// How many of a set.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq)]
 pub enum Choose {
     /// Every one.
     All,
@@ -26,18 +24,29 @@ pub enum Choose {
     Half,
     /// This many, drawn; at most all.
     Count(u32),
-    /// The one that owns the quorum resource of this cluster at that moment; none if no node does.
-    QuorumOwner(ClusterRef),
-    /// All but that one.
-    NotQuorumOwner(ClusterRef),
-    /// The one that owns this group of this cluster at that moment.
-    GroupOwner(ClusterRef, GroupId),
-    /// All but that one.
-    NotGroupOwner(ClusterRef, GroupId),
+    /// Those of whom something is so at that moment.
+    Whoever(Arc<Whoever>),
+}
+
+/// Hosts by a part that they play, such as that of an owner.
+pub struct Whoever {
+    /// Who they are, in words.
+    pub says: String,
+    /// Whether a host is one of them now.
+    pub is_meant: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
+    /// Whether anybody plays the part now, for those who judge: nobody does while it changes hands.
+    pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
+}
+
+/// Among the same hosts, the same words mean the same.
+impl PartialEq for Whoever {
+    fn eq(&self, other: &Whoever) -> bool {
+        self.says == other.says
+    }
 }
 
 /// Hosts something happens to, drawn anew at each occurrence.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone)]
 pub struct HostTarget {
     /// From which hosts.
     pub hosts: Vec<HostRef>,
@@ -54,10 +63,7 @@ impl HostTarget {
             Choose::Half => self.hosts.len().div_ceil(2),
             Choose::Count(n) => self.hosts.len().min(n as usize),
             // Nobody owns anything yet.
-            Choose::QuorumOwner(_)
-            | Choose::NotQuorumOwner(_)
-            | Choose::GroupOwner(..)
-            | Choose::NotGroupOwner(..) => 0,
+            Choose::Whoever(_) => 0,
         };
         let mut hosts = self.hosts.clone();
         stream.shuffle(&mut hosts);
@@ -66,35 +72,22 @@ impl HostTarget {
         hosts
     }
 
-    /// Of what it asks the owner, if it does: a group of a cluster, or its quorum. And whether it means that
-    /// one or all others.
-    fn asks_owner(&self) -> Option<(ClusterRef, Option<GroupId>, bool)> {
-        match self.choose {
-            Choose::All | Choose::One | Choose::Half | Choose::Count(_) => None,
-            Choose::QuorumOwner(cluster) => Some((cluster, None, true)),
-            Choose::NotQuorumOwner(cluster) => Some((cluster, None, false)),
-            Choose::GroupOwner(cluster, group) => Some((cluster, Some(group), true)),
-            Choose::NotGroupOwner(cluster, group) => Some((cluster, Some(group), false)),
-        }
-    }
-
     /// Whom it stands for now, with those that were drawn.
     pub(crate) fn now(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
-        let Some((cluster, group, is_owner)) = self.asks_owner() else {
-            return if self.choose == Choose::All { &self.hosts } else { drawn }.to_vec();
-        };
-        let owner = owner_now(cluster.index(), group, world);
-        let hosts = self.hosts.iter().copied();
-        hosts.filter(|host| (Some(host.id()) == owner) == is_owner).collect()
+        match &self.choose {
+            Choose::All => self.hosts.clone(),
+            Choose::One | Choose::Half | Choose::Count(_) => drawn.to_vec(),
+            Choose::Whoever(who) => {
+                self.hosts.iter().copied().filter(|&host| (who.is_meant)(host, world)).collect()
+            }
+        }
     }
 
     /// Whether it is so of each host now. Who owns a group is who has it online: between two owners there is
     /// nobody of whom it could be so, and of one that has taken the group and not yet restored its keys
     /// nothing is said.
     pub(crate) fn each_now(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
-        let asked = self.asks_owner();
-        let is_there =
-            asked.is_none_or(|(cluster, group, _)| is_owned(cluster.index(), group, world));
+        let is_there = !matches!(&self.choose, Choose::Whoever(who) if !(who.is_settled)(world));
         let hosts = self.now(&self.hosts, world);
         let holds = || !hosts.is_empty() && hosts.iter().all(|host| holds(world.host(host.id())));
         is_there.then(holds)

@@ -1,11 +1,10 @@
-//! Small types that the parts of a plan share: references, ranges, how servers are set up, places in a file.
+//! Small types that the parts of a plan share: references, ranges, places in a file.
 //!
 //! Nothing here knows another part of the scenario language, so that any part may use it.
 
 use crate::base::SimDuration;
-use crate::wins::{StaticMapping, StaticType, WinsProfile};
-use crate::wire::NetbiosName;
-use std::net::Ipv4Addr;
+use crate::net::{LinkId, RouterId, SubnetId};
+use crate::sim::HostId;
 
 macro_rules! index_type {
     ($(#[$doc:meta])* $name:ident) => {
@@ -21,36 +20,44 @@ macro_rules! index_type {
         }
     };
 }
-pub(super) use index_type;
+pub(crate) use index_type;
 
 index_type!(
-    /// An index into [`super::Plan::subnets`].
+    /// An index into [`super::WorldPlan::subnets`].
     SubnetRef
 );
 index_type!(
-    /// An index into [`super::Plan::routers`].
+    /// An index into [`super::WorldPlan::routers`].
     RouterRef
 );
 index_type!(
-    /// An index into [`super::Plan::links`].
+    /// An index into [`super::WorldPlan::links`].
     LinkRef
 );
 index_type!(
-    /// An index into [`super::Plan::hosts`].
+    /// An index into [`super::WorldPlan::hosts`].
     HostRef
 );
 index_type!(
-    /// An index into [`super::Plan::groups`].
+    /// An index into [`super::WorldPlan::groups`].
     GroupRef
-);
-index_type!(
-    /// An index into [`super::Plan::domains`].
-    DomainRef
 );
 
 index_type!(
     /// An index into [`super::Plan::bundles`].
     BundleRef
+);
+index_type!(
+    /// An index into [`Plan::faults`](super::Plan::faults).
+    FaultRef
+);
+index_type!(
+    /// An index into [`Plan::steps`](super::Plan::steps).
+    StepRef
+);
+index_type!(
+    /// An index into [`Plan::workloads`](super::Plan::workloads).
+    WorkloadRef
 );
 
 /// A stretch of bytes in the file (source 0) or in the n-th override (source n).
@@ -78,19 +85,10 @@ impl DurationRange {
     pub const fn fixed(d: SimDuration) -> DurationRange {
         DurationRange { low: d, high: d }
     }
-    /// Whether it is always the same.
-    pub const fn is_fixed(self) -> bool {
-        self.low.0 == self.high.0
+    /// The shortest and the longest.
+    pub const fn ends(self) -> (SimDuration, SimDuration) {
+        (self.low, self.high)
     }
-}
-
-/// A name a host registers by configuration or by a step.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct OwnName {
-    /// The name.
-    pub name: NetbiosName,
-    /// Whether it is a group name.
-    pub group: bool,
 }
 
 /// A parameter of a profile that the file sets to another value than the version has.
@@ -100,109 +98,6 @@ pub struct Changed {
     pub key: String,
     /// Its value, as the file writes it.
     pub value: String,
-}
-
-/// The WINS service on a host.
-#[derive(Clone, PartialEq, Debug)]
-pub struct WinsPlan {
-    /// Servers it pulls from (its push partners).
-    pub pull_from: Vec<PullPlan>,
-    /// Servers it notifies, which then pull from it (its pull partners).
-    pub push_to: Vec<PushPlan>,
-    /// How long after its host's other services it starts.
-    pub starts_after: SimDuration,
-    /// Its timers, limits and switches: those of the version, with what the file changes.
-    pub profile: WinsProfile,
-    /// What they would be if the registry said nothing.
-    pub plain_profile: WinsProfile,
-    /// Which of them the file changes, in the order of the file.
-    pub changed: Vec<Changed>,
-    /// Static mappings present from the start.
-    pub statics: Vec<StaticPlan>,
-    /// LMHOSTS files imported at service start.
-    pub static_files: Vec<StaticFile>,
-}
-
-/// A server this one pulls from.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct PullPlan {
-    /// The other server (see [`super::Plan::wins_servers`]).
-    pub host: HostRef,
-    /// Time between pulls (TimeInterval); `None` for pulls at start and on notification only.
-    pub interval: Option<SimDuration>,
-    /// Time of day of the first pull (SpTime), from midnight.
-    pub at: Option<SimDuration>,
-    /// Whether it pulls at service start (InitTimeReplication).
-    pub on_start: bool,
-    /// Whether 1C members pulled from there come before those of other partners (MemberPrec).
-    pub high_precedence: bool,
-}
-
-/// A server this one notifies of changes.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct PushPlan {
-    /// The other server (see [`super::Plan::wins_servers`]).
-    pub host: HostRef,
-    /// Changes of own records before a notification (UpdateCount, at least 20); `None` for never.
-    pub after_changes: Option<u32>,
-    /// Whether it notifies at service start (InitTimeReplication).
-    pub on_start: bool,
-    /// Whether it notifies when an own name changes its address (RplOnAddressChg).
-    pub on_address_change: bool,
-    /// Whether that partner gets no static records (OnlyDynRecs).
-    pub only_dynamic: bool,
-}
-
-/// The static mappings an administrator can type in (Q140064, NT 4.0's list).
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum StaticKind {
-    /// Unique: records 00, 03 and 20.
-    Unique,
-    /// Normal group: one record.
-    Group,
-    /// Domain name: one 1C record with up to 25 addresses.
-    DomainName,
-    /// Internet group: up to 25 addresses.
-    InternetGroup,
-    /// Multihomed: records 00, 03 and 20 with up to 25 addresses.
-    Multihomed,
-}
-
-/// A static mapping.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StaticPlan {
-    /// The name; when `suffix_given` is false the kind decides which suffixes are made.
-    pub name: NetbiosName,
-    /// Whether the file names one suffix (`FILES#20`), so that only this record is made.
-    pub suffix_given: bool,
-    /// Its kind.
-    pub kind: StaticKind,
-    /// 1 to 25 addresses; a normal group has one placeholder at most.
-    pub addresses: Vec<Ipv4Addr>,
-}
-
-/// An LMHOSTS file, read when the scenario was loaded.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StaticFile {
-    /// As the scenario names it.
-    pub path: String,
-    /// Its bytes, in whatever encoding.
-    pub text: Vec<u8>,
-}
-
-impl StaticPlan {
-    /// The mapping as a server takes it.
-    pub fn mapping(&self) -> StaticMapping {
-        let kind = match self.kind {
-            StaticKind::Unique => StaticType::Unique,
-            StaticKind::Group => StaticType::Group,
-            StaticKind::DomainName => StaticType::DomainName,
-            StaticKind::InternetGroup => StaticType::InternetGroup,
-            StaticKind::Multihomed => StaticType::Multihomed,
-        };
-        let mapping = StaticMapping::new(self.name, kind, self.addresses.clone());
-        StaticMapping { exact: self.suffix_given, ..mapping }
-    }
 }
 
 /// An entry that stands for several faults, or for several steps.
@@ -252,4 +147,32 @@ pub struct KbPlan {
     pub cure: Vec<String>,
     /// Overrides `path=value` that give the failure to the other side.
     pub harm: Vec<String>,
+}
+
+impl HostRef {
+    /// The host in the world.
+    pub const fn id(self) -> HostId {
+        HostId(self.0)
+    }
+}
+
+impl SubnetRef {
+    /// The subnet in the world, which has them in the order of the plan.
+    pub const fn id(self) -> SubnetId {
+        SubnetId(self.0)
+    }
+}
+
+impl RouterRef {
+    /// The router in the world.
+    pub const fn id(self) -> RouterId {
+        RouterId(self.0)
+    }
+}
+
+impl LinkRef {
+    /// The link in the world.
+    pub const fn id(self) -> LinkId {
+        LinkId(self.0)
+    }
 }

@@ -2,8 +2,8 @@
 //!
 //! Everything is integers. An error says what was expected, and a correction where one is evident.
 
-use super::expectation::{Amount, Value as Limited};
-use super::plan::DurationRange;
+use super::limits::{Amount, LimitValue};
+use super::types::DurationRange;
 use crate::base::{Odds, SimDuration, SimTime};
 use std::net::Ipv4Addr;
 
@@ -292,13 +292,13 @@ pub fn amount(text: &str) -> Parsed<Amount> {
 }
 
 /// A duration, a percentage or a number.
-pub fn limit(text: &str) -> Parsed<Limited> {
+pub fn limit(text: &str) -> Parsed<LimitValue> {
     if text.trim().ends_with('%') {
-        return Ok(Limited::Share(odds(text)?));
+        return Ok(LimitValue::Share(odds(text)?));
     }
     match text.trim().parse::<u64>() {
-        Ok(n) => Ok(Limited::Count(n)),
-        Err(_) => Ok(Limited::Duration(duration(text)?)),
+        Ok(n) => Ok(LimitValue::Count(n)),
+        Err(_) => Ok(LimitValue::Duration(duration(text)?)),
     }
 }
 
@@ -415,6 +415,11 @@ pub fn calendar(text: &str) -> Parsed<u64> {
         });
     }
     Ok(era_days as u64 * 86_400)
+}
+
+/// `nt40-sp3`: a release, and its service pack if one is named.
+pub fn version(word: &str) -> (&str, Option<u8>) {
+    word.split_once("-sp").map_or((word, None), |(release, sp)| (release, sp.parse().ok()))
 }
 
 #[cfg(test)]

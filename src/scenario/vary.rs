@@ -6,8 +6,9 @@
 //! whole file is checked again. What goes wrong only then is a mistake of that value, reported there.
 
 use super::diagnose::{Mistake, Mistakes, nearest};
-use super::document::{Node, Span, Table, Value, bare_value, put, sweep_out, take, write_value};
+use super::document::{Node, Span, Table, Value, bare_value, write_value};
 use super::language::SCENARIO;
+use super::paths::{put, sweep_out, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::measure::definition::slug;
 use std::collections::BTreeMap;

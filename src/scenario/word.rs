@@ -8,6 +8,7 @@ use super::grammar::Key;
 use super::installed::Installed;
 use super::lower::Build;
 use super::plan::Plan;
+use super::setup::Setup;
 use super::step::Step;
 use super::witness::Witness;
 use super::workload::{Probe, Workload};
@@ -47,6 +48,8 @@ pub struct Protocol {
     pub brings_address: fn(&Table) -> bool,
     /// Addresses that the host of an entry gives to others, from and to: the plan gives them to nobody.
     pub gives_out: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
+    /// What it sets up beyond that.
+    pub setup: Option<&'static dyn Setup>,
     /// Looks at the finished plan for what no single word can see.
     pub checks: &'static [fn(&mut Build<'_>)],
     /// Who watches a run for it.
@@ -65,6 +68,7 @@ impl Protocol {
         routers: &[],
         brings_address: |_| false,
         gives_out: |_| Vec::new(),
+        setup: None,
         checks: &[],
         watching: Watching::NOTHING,
     };

@@ -2,17 +2,13 @@
 //! measures.
 
 use super::facts::Facts;
-use super::plan::{HostRef, Plan, index_type};
 use super::stage::Stage;
+use super::types::HostRef;
+use super::world_plan::WorldPlan;
 use crate::base::{SimDuration, SimTime, Stream};
 use crate::sim::World;
 use crate::wire::NetbiosName;
 use std::any::Any;
-
-index_type!(
-    /// An index into [`Plan::workloads`](super::Plan::workloads).
-    WorkloadRef
-);
 
 /// Something clients do.
 #[derive(Debug)]
@@ -97,7 +93,7 @@ pub struct Probe {
 /// Where the values of a probe come from.
 pub enum Source {
     /// From a look at the world: one a line, not a number while there is nothing to see.
-    World(Box<dyn Fn(&Plan, &World) -> Vec<f64> + Send + Sync>),
+    World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
     /// From the look-ups by these hosts since the last time: how many succeeded.
     Successes(Vec<HostRef>),
     /// From a look-up that this host makes each time, past its cache: how long it takes.

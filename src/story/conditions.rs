@@ -30,7 +30,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let table = entry.node.table()?;
             let id = u32::try_from(table.count("id")?).ok()?;
             event_is_logged(build, id, table.get("id")?);
-            let all = || (0..build.plan.hosts.len() as u32).map(HostRef).collect();
+            let all = || build.plan.host_refs().collect();
             let hosts = match table.get("hosts") {
                 Some(node) => build.host_set(node),
                 None => all(),

@@ -29,7 +29,7 @@ pub static STEPS: &[Word<Step>] = &[
             let (hosts, path, data) = (hosts?, path?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
-                build.check_edit(&hosts.hosts, &written, None, node?);
+                build.check_edit(&hosts.hosts, written, None, node?);
             }
             let what = format!("{} of {path} set to {}", value_name(&name), data_of(&data));
             let fact = Edits(hosts.clone(), Some((path.clone(), name.clone())));
@@ -141,7 +141,7 @@ fn place(build: &mut Build<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> 
 /// A change of the registries of some hosts. What cannot be changed is left as it is, as by a person who
 /// shrugs.
 fn edit(
-    build: &Build<'_>,
+    build: &mut Build<'_>,
     hosts: HostTarget,
     says: impl Fn(&str) -> String,
     change: impl Fn(&mut Registry) -> Result<(), RegistryError> + Send + Sync + 'static,
@@ -165,9 +165,10 @@ fn edit(
             }
         }
     });
-    step.idle(move |build| {
+    build.idle_if(move |build| {
         let name = &build.plan.hosts[bare?.index()].name;
         let message = format!("this step does nothing at `{name}`: it has no registry");
         Some((message, "give the host a `registry` or a `service`"))
-    })
+    });
+    step
 }

@@ -102,7 +102,7 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     };
     let says = format!("{} moves to {there}", build.words().hosts(&hosts));
     let step = Step::new(says, move |stage| {
-        let subnet = stage.lasting.places.subnets[to.index()];
+        let subnet = to.id();
         for (host, &address) in hosts.iter().zip(&addresses) {
             // An address that somebody took meanwhile leaves the host where it is.
             if stage.world.roam(host.id(), subnet, address, stage.sched).is_err() {

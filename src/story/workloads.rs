@@ -176,7 +176,7 @@ fn roaming(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
             return Next::default();
         }
         let here = stage.world.host(host.id()).subnet();
-        let all = to.iter().map(|subnet| stage.lasting.places.subnets[subnet.index()]);
+        let all = to.iter().map(|subnet| subnet.id());
         let elsewhere: Vec<SubnetId> = all.filter(|&subnet| subnet != here).collect();
         if !elsewhere.is_empty() {
             let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];

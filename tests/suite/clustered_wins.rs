@@ -5,6 +5,7 @@ use crate::lab;
 use std::net::Ipv4Addr;
 use winstorm::measure::{RunResult, Verdict};
 use winstorm::scenario::{Plan, load};
+use winstorm::wins::world::plan::WinsPlan;
 
 /// A clustered server, a plain one whose partner is `PARTNER`, and two desks across a router, one of which
 /// asks `SERVER`.
@@ -85,8 +86,8 @@ fn it_is_named_by_address_network_name_group_and_resource() {
         let partner = plan.wins_of(far).expect("it runs WINS").pull_from[0].host;
         assert_eq!(plan.server_address(partner), ADDRESS, "{name}");
         assert_eq!(plan.server_name(partner), "names", "{name}");
-        let desk = plan.group_of(plan.host("desk").expect("it is in the file"));
-        assert_eq!(desk.nbt.as_ref().expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
+        let desk = plan.nbt_of(plan.host("desk").expect("it is in the file"));
+        assert_eq!(desk.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
     }
     let mistakes = read(&story("naminq", "")).expect_err("nobody is called that");
     assert!(mistakes.contains("unknown host `naminq`"), "{mistakes}");
@@ -211,10 +212,10 @@ from = "00:08"
     let text = [&BASE[..start], &node(1, 7200), &node(2, 14400), &BASE[end..]].concat();
     let text = text.replace("SERVER", "names").replace("PARTNER", "names") + added;
     let plan = read(&text).expect("a sound scenario");
-    let renewal = |wins: &winstorm::scenario::WinsPlan| wins.profile.renewal_interval.secs();
-    let renewals: Vec<u64> = plan.clusters[0].wins_at_nodes.iter().map(renewal).collect();
+    let renewal = |wins: &WinsPlan| wins.profile.renewal_interval.secs();
+    let renewals: Vec<u64> = plan.clusters()[0].wins_at_nodes.iter().map(renewal).collect();
     assert_eq!(renewals, [7200, 14400]);
-    assert_eq!(plan.clusters[0].wins.as_ref().map(renewal), Some(14400));
+    assert_eq!(plan.clusters()[0].wins.as_ref().map(renewal), Some(14400));
     passes(&lab::run(&text));
     let first = text.replace("preferred = [\"node-2\"]", "").replace("data = 14400", "data = 7200");
     passes(&lab::run(&first));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use winstorm::explore::{self, RunOptions};
 use winstorm::measure::Verdict;
 use winstorm::registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
-use winstorm::scenario::{Plan, load_file};
+use winstorm::scenario::{HostRef, Plan, load_file};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
 
@@ -107,7 +107,7 @@ fn what_a_file_sets_counts_at_a_wins_server() {
     ];
     let folder = Folder::new(&server("wins.reg", &more.concat()), &[("wins.reg", &utf16(&text))]);
     let plan = folder.plan();
-    let wins = plan.groups.iter().find_map(|group| group.wins.as_ref()).expect("a server");
+    let wins = plan.host_refs().find_map(|host| plan.own_wins(host)).expect("a server");
     assert_eq!(wins.profile.renewal_interval.secs(), 2400);
     assert!(wins.profile.backup.is_some() && wins.profile.pause_until_replicated);
     assert!(!wins.profile.burst_handling);
@@ -136,7 +136,7 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
     let scenario = server("wins.reg", &expect("wins", key, "RefreshInterval", "2400"));
     let scenario = scenario.replace("[host.wins.wins]", "wins = true");
     let folder = Folder::new(&scenario, &[("wins.reg", text.as_bytes())]);
-    let renewal = folder.plan().groups[0].wins.as_ref().map(|wins| wins.profile.renewal_interval);
+    let renewal = folder.plan().own_wins(HostRef(0)).map(|wins| wins.profile.renewal_interval);
     assert_eq!(renewal.map(|renewal| renewal.secs()), Some(2400));
     folder.holds();
 }
@@ -174,7 +174,7 @@ fn values_that_cannot_be_used_are_told_in_their_line() {
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000960\n");
     let folder = Folder::new(&server("a.reg", more), &[("a.reg", text.as_bytes())]);
     let plan = folder.plan();
-    let wins = plan.groups[0].wins.as_ref().expect("a server");
+    let wins = plan.own_wins(HostRef(0)).expect("a server");
     assert_eq!(wins.profile.renewal_interval.secs(), 7200);
     let why =
         "case.toml:10: `renewal_interval` goes before `RefreshInterval` of the host's registry";
@@ -194,7 +194,7 @@ fn what_a_file_sets_counts_at_a_client() {
     let empty = b"REGEDIT4\n";
     let files: [(&str, &[u8]); 2] = [("wins.reg", empty), ("desk.reg", text.as_bytes())];
     let plan = Folder::new(&server("wins.reg", more), &files).plan();
-    let nbt = plan.groups[1].nbt.as_ref().expect("a client");
+    let nbt = plan.nbt_of(HostRef(1)).expect("a client");
     assert_eq!(nbt.profile.server_timeout.nanos(), 1_000_000_000);
     assert_eq!(nbt.profile.broadcast_tries, 5);
     assert_eq!(nbt.node_type, winstorm::wire::name_service::NodeType::P);

@@ -1,6 +1,7 @@
 //! What must hold of clusters.
 
 use super::now::{group_online, name_of, resource, state_of};
+use super::plan::ClusterRef;
 use super::watch::{ClusterWatch, Loss, SiteWatch};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost, only_named};
 use crate::base::{SimDuration, SimTime};
@@ -13,8 +14,8 @@ use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
-    Build, ClusterRef, Condition, CountRange, HostRef, How, Stretch, View, Word, amounts,
-    grows_within, hosts_by_name, times_within, values, word,
+    Build, Condition, CountRange, HostRef, How, Stretch, View, Word, amounts, grows_within,
+    hosts_by_name, times_within, values, word,
 };
 use crate::sim::{HostId, Life, What, World};
 
@@ -37,7 +38,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let (cluster, group) = build.group_named(group.text()?, group.span)?;
             let node = build.member(cluster, table.get("node")?)?;
             let words = build.words();
-            let owner = words.node(&build.plan.clusters[cluster.index()], node);
+            let owner = words.node(build.plan.cluster(cluster), node);
             let says = format!("{owner} owns {}", words.group(cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
             Some(level(build, cluster, says, now, move |site, view| {
@@ -106,7 +107,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
         |build, entry| {
             let cluster = build.cluster_named(only_named(&entry.node), entry.key_span)?;
-            let name = &build.plan.clusters[cluster.index()].name;
+            let name = &build.plan.cluster(cluster).name;
             let says = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
             Some(level(build, cluster, says, now, |site, view| {
@@ -121,7 +122,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "At least one node runs and has the quorum: there is a cluster to speak of.",
         |build, entry| {
             let cluster = build.cluster_named(only_named(&entry.node), entry.key_span)?;
-            let says = format!("cluster {} is formed", build.plan.clusters[cluster.index()].name);
+            let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
             let now = |site: &ClusterSite, world: &World| up(site, world).next().is_some();
             let condition = level(build, cluster, says, now, |_, _| None);
             // That nodes are not up can be said of nodes that never were.
@@ -143,7 +144,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
             let whose = build.words().resource(cluster, id);
             let says = format!("{what} of {whose} is saved as its owner has it");
-            let about = build.plan.clusters[cluster.index()].hosts.clone();
+            let about = build.plan.cluster(cluster).hosts.clone();
             let concerns = |what: &What| {
                 let key = matches!(what.news(), Some(ClusterNews::Key { .. }));
                 key || what.moves_roles()
@@ -198,7 +199,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             };
             let quirk = documented(build, by)?;
             let cluster = build.cluster_named(cluster, entry.key_span)?;
-            let name = &build.plan.clusters[cluster.index()].name;
+            let name = &build.plan.cluster(cluster).name;
             let says = format!("{quirk} breaks a rule of cluster {name}");
             let fact = Expected(cluster, vec![quirk.clone()]);
             let condition = stretch(
@@ -318,7 +319,7 @@ fn level(
     now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
     found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Condition {
-    let about = build.plan.clusters[cluster.index()].hosts.clone();
+    let about = build.plan.cluster(cluster).hosts.clone();
     let concerns = |what: &What| {
         let service = what.moves_roles() || what.news() == Some(&ClusterNews::Up);
         service || matches!(what, What::Up | What::Down(_))
@@ -338,7 +339,7 @@ fn stretch(
     is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
     judge: impl Fn(&SiteWatch, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
 ) -> Condition {
-    let about = build.plan.clusters[cluster.index()].hosts.clone();
+    let about = build.plan.cluster(cluster).hosts.clone();
     Condition::new(
         says,
         about,
@@ -413,7 +414,7 @@ fn group_is_online(build: &mut Build<'_>, node: &Node) -> Option<Condition> {
     };
     let words = build.words();
     let names: Vec<String> = groups.iter().map(|g| words.group(cluster, *g)).collect();
-    let where_to = on.map(|on| words.node(&build.plan.clusters[cluster.index()], on));
+    let where_to = on.map(|on| words.node(build.plan.cluster(cluster), on));
     let where_to = where_to.map_or(String::new(), |on| format!(" on {on}"));
     let is = if names.len() == 1 { "is" } else { "are" };
     let says = format!("{} {is} online{where_to}", names.join(", "));
@@ -472,13 +473,13 @@ fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Conditio
     let (cluster, nodes) = match nodes {
         Some(node) => {
             let (cluster, target) = build.node_target(node)?;
-            let plan = build.plan.clusters[cluster.index()].clone();
+            let plan = build.plan.cluster(cluster).clone();
             let ids = target.hosts.iter().filter_map(|h| build.node_of(&plan, *h, node.span));
             (cluster, ids.collect::<Vec<NodeId>>())
         }
         None => (build.cluster_named(table.get("cluster"), span)?, Vec::new()),
     };
-    let plan = &build.plan.clusters[cluster.index()];
+    let plan = build.plan.cluster(cluster);
     let who = match nodes.is_empty() {
         true => amounts::limits(range, "node"),
         false => {
@@ -529,7 +530,7 @@ fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Cond
         Some((cluster, id)) => (cluster, Some(id)),
         None => (build.cluster_named(table.get("cluster"), span)?, None),
     };
-    let name = || build.plan.clusters[cluster.index()].name.clone();
+    let name = || build.plan.cluster(cluster).name.clone();
     let of = id.map_or_else(name, |id| build.words().resource(cluster, id));
     let many = amounts::limits(range, "change");
     let says = format!("{many} of checkpointed keys of {of} are lost");
@@ -585,7 +586,7 @@ fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
 
 /// No rule is broken, but by these documented faults.
 fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
-    let name = &build.plan.clusters[cluster.index()].name;
+    let name = &build.plan.cluster(cluster).name;
     let but = if except.is_empty() { "" } else { " but by " };
     let says = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
     let fact = Expected(cluster, except.clone());

@@ -3,6 +3,7 @@
 
 use super::ClusterWorld;
 use super::now::{member, service};
+use super::plan::ClusterRef;
 use super::steps::{THROUGH, ask, request, through};
 use crate::cluster::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
@@ -12,7 +13,7 @@ use crate::scenario::diagnose::{Mistake, nearest};
 use crate::scenario::document::{Span, Table, Value};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, data, key, must, spec};
-use crate::scenario::{Build, ClusterRef, Step, Word, amounts, data_of, value_name, word};
+use crate::scenario::{Build, Step, Word, amounts, data_of, value_name, word};
 
 pub(super) const CREATE_RESOURCE: Word<Step> = word(
     key("create_resource", Table(&CREATE_RESOURCE_KEYS), "Creates a resource."),
@@ -129,7 +130,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         match (table.get("resource"), table.get("group")) {
             (Some(node), None) => {
                 let (cluster, resource) = build.resource_named(node.text()?, node.span)?;
-                let kind = build.plan.clusters[cluster.index()].kind(resource);
+                let kind = build.plan.cluster(cluster).kind(resource);
                 let mut known = RESOURCE_PROPERTIES.to_vec();
                 if matches!(kind, ResourceKind::IpAddress { .. }) {
                     known.extend(ADDRESS_PROPERTIES);
@@ -250,7 +251,7 @@ fn place_of(
         let Some((other, resource)) = build.resource_named(text, node.span) else {
             return Some((cluster, group, None));
         };
-        let config = &build.plan.clusters[other.index()].config;
+        let config = &build.plan.cluster(other).config;
         if other != cluster || config.resources[usize::from(resource.0)].group != group {
             let mistake = Mistake::new(node.span, format!("`{text}` is in another group"));
             build.out.add(mistake.hint("dependencies stay within a group (Q171791)"));
@@ -269,7 +270,7 @@ fn share_needs_a_name(
     table: &Table,
     span: Span,
 ) {
-    let plan = &build.plan.clusters[cluster.index()];
+    let plan = build.plan.cluster(cluster);
     let is_name = |on: &ResourceId| matches!(plan.kind(*on), ResourceKind::NetworkName { .. });
     let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
     if nt40 && !depends_on.iter().any(is_name) {
@@ -307,11 +308,11 @@ fn create_resource(build: &mut Build<'_>, table: &Table, span: Span) -> Option<S
     if let (ResourceKind::GenericService { service, .. }, Some(node)) =
         (&kind, table.get("service"))
     {
-        let hosts = build.plan.clusters[cluster.index()].hosts.clone();
+        let hosts = build.plan.cluster(cluster).hosts.clone();
         let _ = hosts.into_iter().all(|host| build.has_program(host, service, node.span));
     }
     let name = text("resource")?;
-    let config = &build.plan.clusters[cluster.index()].config;
+    let config = &build.plan.cluster(cluster).config;
     if let (true, Some(node)) =
         (config.resources.iter().any(|r| r.name == name), table.get("resource"))
     {

@@ -1,6 +1,7 @@
 //! What can break in a cluster: adapters on its networks, the shared bus and its disks, resource monitors.
 
 use super::now::owner_of;
+use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterWorld, only_named};
 use crate::base::{ActorId, Odds};
 use crate::cluster::DiskId;
@@ -9,8 +10,7 @@ use crate::scenario::document::Node;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
-    Build, Choose, ClusterRef, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word,
-    off_already, word,
+    Build, Choose, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word, off_already, word,
 };
 use crate::sim::Life;
 use crate::sim::shared::{BusFault, Initiator, MediaError, Signature};
@@ -33,7 +33,7 @@ pub static FAULTS: &[Word<Fault>] = &[
          whoever owned one has to take it again before another does.",
         |build, entry| {
             let site = build.cluster_named(only_named(&entry.node), entry.key_span)?.index();
-            let says = format!("the bus of {} is reset", build.plan.clusters[site].name);
+            let says = format!("the bus of {} is reset", build.plan.clusters()[site].name);
             let fault = Fault::new(says, move |_, stage| {
                 let mut hosts = stage.world.clusters()[site].spec().hosts.iter();
                 let up = hosts.position(|&host| stage.world.host(host).life() == Life::On);
@@ -165,7 +165,7 @@ fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
             nodes
         }
         None => {
-            let hosts = build.plan.clusters[cluster.index()].hosts.clone();
+            let hosts = build.plan.cluster(cluster).hosts.clone();
             HostTarget { hosts, choose: Choose::All }
         }
     };
@@ -175,7 +175,7 @@ fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
             Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
             _ => ("neither sends nor hears", None),
         };
-    let plan = &build.plan.clusters[cluster.index()];
+    let plan = build.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;
     let says = format!("{} {is} on network {name}", build.words().target(&nodes));
     let fault = Fault::new(says, move |hit, stage| {
@@ -244,7 +244,7 @@ fn disks(
     let (cluster, disks) = found?;
     let says = format!("{} {says}", build.words().disks(cluster, &disks));
     // A disk is nobody's: what lasts of it is counted at the first node.
-    let first = *build.plan.clusters[cluster.index()].hosts.first()?;
+    let first = *build.plan.cluster(cluster).hosts.first()?;
     Some(Fault::new(says, move |_, stage| {
         let disks = disks.clone();
         let set_all = move |begins, stage: &mut Stage<'_>| {

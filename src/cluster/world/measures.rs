@@ -2,12 +2,13 @@
 //! with dashes.
 
 use super::ClusterNews;
+use super::plan::ClusterPlan;
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::{GroupId, NodeId, NodeSet, Observation, ResourceState};
 use crate::measure::definition::{measures, slug};
 use crate::measure::distribution::Distribution;
 use crate::measure::{Counts, Heading, Readings, Watcher};
-use crate::scenario::{ClusterPlan, Plan};
+use crate::scenario::Plan;
 use crate::sim::{Happening, News, What};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -164,9 +165,9 @@ struct ClusterMeasures {
 
 /// By host: its cluster and its number, for nodes. `None` without any.
 pub(super) fn nodes_of(plan: &Plan) -> Option<Vec<Option<(usize, NodeId)>>> {
-    plan.clusters.first()?;
+    plan.clusters().first()?;
     let mut nodes = vec![None; plan.hosts.len()];
-    for (site, cluster) in plan.clusters.iter().enumerate() {
+    for (site, cluster) in plan.clusters().iter().enumerate() {
         for (number, host) in (1u8..).zip(&cluster.hosts) {
             nodes[host.index()] = Some((site, NodeId(number)));
         }
@@ -181,7 +182,7 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
         counts: Counts::of(MEASURES, |measure| !measure.each && !measure.is_counted_when_seen()),
         ..MeasuredCluster::default()
     };
-    let clusters = plan.clusters.iter().map(cluster).collect();
+    let clusters = plan.clusters().iter().map(cluster).collect();
     Some(Box::new(ClusterMeasures { plan: plan.clone(), nodes: nodes_of(plan)?, clusters }))
 }
 
@@ -206,8 +207,8 @@ impl Watcher for ClusterMeasures {
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
-        for (plan, cluster) in self.plan.clusters.iter().zip(&mut self.clusters) {
-            let name = if self.plan.clusters.len() > 1 { &plan.name[..] } else { "" };
+        for (plan, cluster) in self.plan.clusters().iter().zip(&mut self.clusters) {
+            let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
                 // Who is away when the run ends was away for no less than that.
                 group.back(end, &mut cluster.downtime);

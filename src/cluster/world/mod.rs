@@ -6,13 +6,18 @@ mod answers;
 mod asked;
 mod conditions;
 mod configuration;
+mod explain;
 mod faults;
+mod grammar;
 pub mod measures;
 mod news;
 pub(crate) mod now;
+pub mod plan;
+mod reading;
 mod registry;
 mod repairs;
 mod resources;
+mod scenario;
 mod service;
 mod setup;
 mod site;
@@ -44,10 +49,12 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         events: news::events,
         rules: Some(Ruling {
             title: "clusters keep their rules",
-            apply_to: |plan| !plan.clusters.is_empty(),
+            apply_to: |plan| !plan.clusters().is_empty(),
             breaches: &measures::BREACHES,
         }),
     },
+    setup: Some(&scenario::ClusterSetup),
+    checks: &[|build| build.idle_at_clusters()],
     ..Protocol::NOTHING
 };
 

@@ -1,6 +1,9 @@
 //! What is done to the services, files and disks of a cluster, past the cluster itself.
 
+use super::explain::start_switches;
+use super::grammar::SWITCHES;
 use super::now::service;
+use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, only_named};
 use crate::cluster::{ClusterNode, DiskId, QuorumKind, ResourceId, StartSwitches};
 use crate::registry::KeyPath;
@@ -9,8 +12,8 @@ use crate::scenario::document::{Entry, Node, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
-    Build, Choose, ClusterRef, DurationRange, HostRef, HostTarget, NODES, Stage, Step, Word,
-    amounts, away, start_switches, values, word,
+    Build, Choose, DurationRange, HostRef, HostTarget, NODES, Stage, Step, Word, amounts, away,
+    values, word,
 };
 use crate::sim::World;
 use crate::sim::shared::{SharedBus, SharedDiskSpec, Signature};
@@ -74,7 +77,7 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let node = &entry.node;
             let cluster = build.cluster_named(only_named(node), node.span)?;
-            let name = &build.plan.clusters[cluster.index()].name;
+            let name = &build.plan.cluster(cluster).name;
             let says = format!("the account of the services of {name} gets a new password");
             Some(Step::new(says, move |stage| stage.world.change_password(cluster.index())))
         },
@@ -165,8 +168,6 @@ const NEW_DISK: u32 = 0x5A5A_0000;
 /// A table, or nodes alone.
 const START_KINDS: &[Kind] = &[Table(&START), Hosts];
 const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
-/// Switches of the cluster service that stand alone (KB 258078).
-const SWITCHES: &[&str] = crate::scenario::language::SWITCHES;
 
 static START: Spec = spec(
     "a start of the cluster service",
@@ -242,7 +243,7 @@ fn start_service(build: &mut Build<'_>, node: &Node) -> Option<Step> {
     let table = table.unwrap_or(&none);
     let mut switches: StartSwitches = Build::switches_of(table.items("switches"));
     if let Some(node) = table.get("force_quorum") {
-        let plan = build.plan.clusters[cluster.index()].clone();
+        let plan = build.plan.cluster(cluster).clone();
         switches.force_quorum = Some(build.node_set(&plan, node));
         if plan.config.quorum != QuorumKind::MajorityNodeSet {
             let mistake = Mistake::new(node.span, "only a majority node set is forced");
@@ -293,7 +294,7 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
         Some((cluster, _)) => *cluster,
         None => build.cluster_named(table.get("cluster"), entry.key_span)?,
     };
-    let plan = &build.plan.clusters[cluster.index()];
+    let plan = build.plan.cluster(cluster);
     let name = &plan.name;
     let (says, find): (String, Find) = match text {
         "quorum-log" => {

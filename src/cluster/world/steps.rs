@@ -2,6 +2,7 @@
 //! [`super::repairs`].
 
 use super::now::{group_online, member, service, state_at, state_of};
+use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, configuration};
 use crate::cluster::{
     ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState,
@@ -11,7 +12,7 @@ use crate::scenario::diagnose::{Mistake, nearest};
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
-use crate::scenario::{Build, ClusterRef, Gone, Stage, Step, Word, amounts, values, word};
+use crate::scenario::{Build, Gone, Stage, Step, Word, amounts, values, word};
 use crate::sim::{HostId, World};
 use std::sync::Arc;
 
@@ -234,8 +235,8 @@ pub(super) fn ask(
     control: Control,
     idle: impl Fn(&Seen<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Step {
-    let node = through
-        .map(|node| build.words().node(&build.plan.clusters[cluster.index()], node).to_string());
+    let node =
+        through.map(|node| build.words().node(build.plan.cluster(cluster), node).to_string());
     let node = node.map_or(String::new(), |name| format!(", through {name}"));
     Step::new(format!("{what}{node}"), move |stage| {
         let site = &stage.world.clusters()[cluster.index()];
@@ -297,7 +298,7 @@ fn refuse_quorum(
     (what, error): (&str, u32),
     span: Span,
 ) {
-    if build.plan.clusters[cluster.index()].config.quorum == QuorumKind::Disk(resource) {
+    if build.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
         let mistake = Mistake::new(span, format!("the quorum resource cannot be {what}"));
         build.out.add(mistake.hint(format!("error {error} (Q186548)")));
     }
@@ -317,7 +318,7 @@ fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     };
     let through = through(build, cluster, table);
     let words = build.words();
-    let there = to.map(|to| words.node(&build.plan.clusters[cluster.index()], to));
+    let there = to.map(|to| words.node(build.plan.cluster(cluster), to));
     let what = words.group(cluster, group);
     let what = format!("{what} is moved to {}", there.unwrap_or("the best other node"));
     let control = Control::MoveGroup { group, to };
@@ -361,7 +362,7 @@ impl Build<'_> {
     ) -> Option<Option<String>> {
         let Some(node) = node else { return Some(None) };
         let path = self.registry_key(node)?;
-        let config = &self.plan.clusters[cluster.index()].config;
+        let config = &self.plan.cluster(cluster).config;
         let resource = &config.resources[usize::from(resource.0)];
         let keys = &resource.checkpoints;
         let is = |key: &&String| KeyPath::parse(key).is_ok_and(|key| key == path);

@@ -2,13 +2,13 @@
 
 use crate::cluster::{BadLog, ClusterProfile, Planted, Survival};
 use crate::scenario::document::Node;
-use crate::scenario::grammar::Kind::{self, *};
+use crate::scenario::grammar::Kind::*;
 use crate::scenario::parameters::{Parameters, Setting, Written, parameters, words};
 
-words! { BadLog { "rebuild" => BadLog::Rebuild, "refuse" => BadLog::Refuse, } }
+words! { BadLog { "rebuild" => Rebuild, "refuse" => Refuse } }
 words! { Survival {
-    "quorum-owner" => Survival::QuorumOwner,
-    "previous-majority" => Survival::PreviousMajority,
+    "quorum-owner" => QuorumOwner,
+    "previous-majority" => PreviousMajority,
 } }
 
 /// Mistakes that can be planted.

@@ -1,9 +1,10 @@
 //! What no single word of DHCP can see: who is served by nobody, and what is written for nobody.
 
 use crate::dhcp::{ConfigError, ScopeConfig};
+use crate::registry::services::dhcp;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Span, Table};
-use crate::scenario::{Build, HostRef, Plan, SubnetRef};
+use crate::scenario::{Build, HostRef, IdleService, Plan, Setup, SubnetRef, WorldPlan};
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -78,7 +79,7 @@ pub(super) fn check(build: &mut Build<'_>) {
 /// Clients with an address that would never be used, or that others know by theirs.
 fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
     let mut found = Vec::new();
-    for (host, _, table) in build.first_hosts() {
+    for (host, table) in build.first_hosts() {
         let asks = facts::<Asks>(&build.plan).find(|(hosts, _)| hosts.contains(&host));
         let Some((_, Asks(span))) = asks else { continue };
         if let Some(node) = table.get("address") {
@@ -86,9 +87,9 @@ fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
                 Mistake::new(node.span, "an address beside `dhcp`, which brings another one");
             found.push(mistake.hint("remove one of them, or reserve the address at the server"));
         }
-        let serves = build.plan.group_of(host).wins.is_some()
+        let serves = build.plan.own_wins(host).is_some()
             || Serves::of(&build.plan).any(|(hosts, _)| hosts.contains(&host))
-            || build.plan.clusters.iter().any(|cluster| cluster.hosts.contains(&host));
+            || build.plan.cluster_of(host).is_some();
         if serves {
             let mistake = Mistake::new(*span, "a server whose address comes by DHCP");
             found.push(mistake.hint("others know it by its address: give it one of its own"));
@@ -219,7 +220,7 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
             relays.iter().any(|&to| host_at(plan, to).is_none_or(|host| hosts.contains(&host)))
         };
         let forwards = plan.routers.iter().any(|router| {
-            router.forward_broadcasts && router.attached.iter().any(|(on, _)| *on == subnet)
+            router.config.forward_broadcasts && router.attached.iter().any(|(on, _)| *on == subnet)
         });
         let (message, hint) = if serving.is_empty() {
             let message = format!("no DHCP server has addresses for subnet `{}`", own.name);
@@ -235,4 +236,15 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
         found.push(Mistake::new(*span, message).hint(hint));
     }
     found
+}
+
+/// What DHCP says of registries.
+pub(super) struct DhcpSetup;
+
+impl Setup for DhcpSetup {
+    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+        let why = "a DHCP server has the scopes of its scenario; the values are kept";
+        // In a cluster, checkpoints carry them from node to node.
+        Vec::from_iter(plan.cluster_of(host).is_none().then_some((dhcp::SERVICE, why)))
+    }
 }

@@ -7,7 +7,7 @@ use crate::dhcp::{
     SERVER_PORT, SharedOptions,
 };
 use crate::net::{PacketHeader, SubnetId};
-use crate::scenario::{HostProfile, HostRef, Installed, Plan};
+use crate::scenario::{HostProfile, HostRef, Installed, WorldPlan};
 use crate::sim::cpu::Work;
 use crate::sim::kernel::Kernel;
 use crate::sim::{Death, Desk, Ear, Heard, Life, Notice, Service, World};
@@ -33,7 +33,7 @@ pub(super) enum ClientNews {
 /// shut down.
 pub(super) fn automatic(releases_at_shutdown: bool) -> Installed {
     let says = "gets its address and WINS servers by DHCP".to_string();
-    let install = move |plan: &Plan, host: HostRef, world: &mut World, _: &mut Kernel| {
+    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
         let profile = Arc::new(ClientProfile { releases_at_shutdown, ..version });

@@ -20,6 +20,7 @@ pub static DHCP: Protocol = Protocol {
     routers: words::ROUTERS,
     brings_address: words::is_client,
     gives_out: words::ranges,
+    setup: Some(&checks::DhcpSetup),
     steps: words::STEPS,
     checks: &[checks::check],
     watching: Watching {

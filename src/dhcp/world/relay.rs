@@ -6,7 +6,7 @@ use crate::dhcp::{
     CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
 };
 use crate::net::PacketHeader;
-use crate::scenario::{HostRef, Installed, Plan};
+use crate::scenario::{HostRef, Installed, WorldPlan};
 use crate::sim::cpu::Work;
 use crate::sim::kernel::Kernel;
 use crate::sim::{Death, Desk, Ear, Heard, HostId, Service, World};
@@ -15,7 +15,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Relays to these servers.
 pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> Installed {
-    Installed::new(says, move |_: &Plan, host: HostRef, world: &mut World, _: &mut Kernel| {
+    Installed::new(says, move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let (servers, agent) = (servers.clone(), None);
         world.add_service(host.id(), Box::new(Relay { servers, agent }));

@@ -6,7 +6,7 @@ use super::{SERVERS, open_ports};
 use crate::base::{Machine, Outbox, SimTime};
 use crate::dhcp::{DhcpConfig, DhcpServer, LeaseFile, SERVER_PORT, ServerInput, ServerOutput};
 use crate::registry::services::dhcp::SERVICE;
-use crate::scenario::{HostRef, Installed, Plan};
+use crate::scenario::{HostRef, Installed, WorldPlan};
 use crate::sim::cpu::Work;
 use crate::sim::disk::Drive;
 use crate::sim::kernel::Kernel;
@@ -21,7 +21,7 @@ const FILE: &str = "dhcp/dhcp.mdb";
 
 /// A server with these scopes.
 pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> Installed {
-    let install = move |plan: &Plan, host: HostRef, world: &mut World, sched: &mut Kernel| {
+    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
         open_ports(world);
         let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
         let hardware: HardwareSpec = plan.group_of(host).hardware();

@@ -7,6 +7,7 @@
 mod acting;
 mod asked;
 mod ports;
+pub(crate) mod scenario;
 mod wins;
 
 pub use asked::{install_clustered_wins, install_names};

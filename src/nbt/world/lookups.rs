@@ -1,5 +1,6 @@
 //! Look-ups: by users all day, once in a step, and to measure how names are found.
 
+use super::promised::{LooksUp, LookupTarget};
 use super::steps::mute;
 use super::{NbtNews, has_all_names};
 use crate::base::{SimDuration, Stream};
@@ -8,8 +9,7 @@ use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{
-    Build, HostRef, LookedUp, LookupTarget, Next, Probe, Source, Stage, Step, Word, Workload,
-    amounts, values, word,
+    Build, HostRef, Next, Probe, Source, Stage, Step, Word, Workload, amounts, values, word,
 };
 use crate::sim::Life;
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub const LOOKUP: Word<Step> = word(
             stage.remark_idle(&hosts, mute);
             hosts.iter().for_each(|&host| stage.look_up(host, target, true));
         });
-        Some(step.by(&by).tells(LookedUp(vec![target])))
+        Some(step.by(&by).tells(LooksUp(vec![target])))
     },
 );
 
@@ -80,7 +80,7 @@ pub static PROBES: &[Word<Probe>] = &[
             let says = format!("time until {} knows {}", build.words().host(host), target.name);
             let ask = Box::new(move |stage: &mut Stage<'_>| stage.look_up(host, target, false));
             let mut probe = Probe::new(says, "s", Source::Lookup(host, target.name, ask));
-            probe.facts.add(LookedUp(vec![target]));
+            probe.facts.add(LooksUp(vec![target]));
             Some(probe)
         },
     ),
@@ -183,7 +183,7 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         }
         Next { back: None, after }
     };
-    Some(Workload::new(says, hosts, first, Some(Box::new(work))).tells(LookedUp(all)))
+    Some(Workload::new(says, hosts, first, Some(Box::new(work))).tells(LooksUp(all)))
 }
 
 impl Stage<'_> {

@@ -37,7 +37,7 @@ struct ClientMeasures {
 }
 
 pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    plan.groups.iter().find(|group| group.nbt.is_some())?;
+    plan.host_refs().find_map(|host| plan.nbt_of(host))?;
     Some(Box::new(ClientMeasures {
         plan: plan.clone(),
         booted: vec![None; plan.hosts.len()],
@@ -49,7 +49,7 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
 impl Watcher for ClientMeasures {
     fn happened(&mut self, Happening { at, host, what }: &Happening<'_>) -> Option<String> {
         let host = HostRef(host.0);
-        if matches!(what, What::Up) && self.plan.group_of(host).nbt.is_some() {
+        if matches!(what, What::Up) && self.plan.nbt_of(host).is_some() {
             self.booted[host.index()] = Some(*at);
         } else if matches!(what, What::Down(_)) || what.news::<WaitIsOver>().is_some() {
             self.register_time.record_duration(at.since(self.booted[host.index()].take()?));

@@ -1,11 +1,17 @@
 //! What NetBT says to the scenario language. The client beside it does not know it.
 
 mod conditions;
+pub(crate) mod explain;
 mod holders;
 mod lookups;
 pub mod measures;
 mod news;
+pub mod plan;
+pub mod promised;
+mod reading;
+mod remarks;
 mod steps;
+mod targets;
 mod truth;
 mod witness;
 pub mod words;

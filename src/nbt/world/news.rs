@@ -1,8 +1,8 @@
 //! What the NetBT of a simulated host tells those who watch.
 
+use super::promised::LookupTarget;
 use crate::base::SimTime;
 use crate::nbt::NameState;
-use crate::scenario::LookupTarget;
 use crate::sim::{LogEntry, News};
 use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;

@@ -1,11 +1,12 @@
 //! What services, users and other software do with NetBIOS names.
 
 use super::lookups::LOOKUP;
+use super::promised::{GivenUp, Named};
 use crate::nbt::{NameKind, NbtInput};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
-use crate::scenario::{Build, GivenUp, HostRef, Named, OwnName, Plan, Step, Word, away, word};
+use crate::scenario::{Build, HostRef, Plan, Step, Word, away, word};
 use crate::sim::World;
 use crate::wire::name_service::compose::{self, Claim};
 use crate::wire::name_service::{NbFlags, NodeType, PORT};
@@ -67,12 +68,13 @@ pub static STEPS: &[Word<Step>] = &[
                 stage.world.ask(host.id(), NbtInput::RemoveName { name }, stage.sched);
             });
             let step = step.takes_away(move |world| !owns(world));
-            Some(step.idle(move |build| {
+            build.idle_if(move |build| {
                 let who = &build.plan.hosts[host.index()].name;
                 let message = format!("this step does nothing: `{who}` never holds {name}");
                 let hint = "add a step that registers the name there, or release another";
                 (!may_hold(&build.plan, host, &name)).then_some((message, hint))
-            }))
+            });
+            Some(step)
         },
     ),
     word(
@@ -87,7 +89,7 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let hosts = build.host_set(&entry.node);
             for &host in &hosts {
-                build.needs_netbt(host, &entry.node);
+                build.needs_netbt(host, entry.node.span);
             }
             let who = build.words().hosts(&hosts);
             let (by, says) = (hosts.clone(), format!("{who} release and register all their names"));
@@ -151,7 +153,7 @@ static LOG_ON: Spec =
 fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     let node = table.get("host")?;
     let host = build.host(node)?;
-    build.needs_netbt(host, node);
+    build.needs_netbt(host, node.span);
     Some(host)
 }
 
@@ -177,16 +179,12 @@ pub(super) fn mute(host: HostRef, world: &World) -> Option<&'static str> {
 
 /// Whether a host may hold a name, whatever its suffix, at some time of the run.
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
-    let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
-    let domain = group.nbt.as_ref().and_then(|nbt| nbt.domain);
-    let domain = domain.map_or("WORKGROUP", |d| &plan.domains[d.index()].netbios);
-    let texts = [own.computer.as_str(), domain].into_iter();
-    let own_names = texts.filter_map(|text| NetbiosName::new(text, Suffix::SERVER).ok());
-    let extra = own.extra_names.iter().map(|OwnName { name, .. }| *name);
+    let Ok(own) = plan.identity(host) else { return true };
+    let extra = own.extra.iter().map(|(name, _)| *name);
     let later = plan.facts::<Named>().filter(|(_, named)| named.2 == Ok(host));
     let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.0));
     let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
-    is_browsers || own_names.chain(given).any(|held| held.base() == name.base())
+    is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
 
 /// A bare registration or release.

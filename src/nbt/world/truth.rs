@@ -12,14 +12,16 @@
 //! - A unique name that was given to an address by hand may belong to a machine that the scenario does not
 //!   have, such as a printer: it is taken to be there. A group needs a member that really lives.
 
+use super::promised::{Holders, LookupTarget};
 use crate::base::{SimTime, hash_bytes};
 use crate::cluster::ResourceState;
 use crate::cluster::world::ClusterWorld;
 use crate::cluster::world::now::{address_of, state_of};
+use crate::cluster::world::plan::ClusterRef;
 use crate::measure::lookups::Answer;
 use crate::nbt::{NameState, OwnSubnet, choose_address};
 use crate::net::SubnetId;
-use crate::scenario::{Boot, Holders, HostRef, LookupTarget, Plan};
+use crate::scenario::{Boot, HostRef, Plan};
 use crate::sim::{HostId, World};
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,7 +152,7 @@ impl NameTruth {
         now: SimTime,
         world: &World,
     ) -> Option<Ipv4Addr> {
-        let (Some(nbt), [_, _, ..]) = (&self.plan.group_of(client).nbt, found) else {
+        let (Some(nbt), [_, _, ..]) = (self.plan.nbt_of(client), found) else {
             return found.first().copied();
         };
         let adapters = world.adapters(HostId(client.0)).map(|(_, on, _)| world.net.subnet(on).1);
@@ -166,11 +168,11 @@ impl NameTruth {
     /// Whether a Network Name resource is online, and the address that goes with it.
     fn of_resource(
         &self,
-        resource: Option<(crate::scenario::ClusterRef, crate::cluster::ResourceId)>,
+        resource: Option<(ClusterRef, crate::cluster::ResourceId)>,
         world: &World,
     ) -> (bool, Option<Ipv4Addr>) {
         let Some((cluster, resource)) = resource else { return (false, None) };
-        let planned = || self.plan.clusters[cluster.index()].address_below(resource);
+        let planned = || self.plan.cluster(cluster).address_below(resource);
         let now = address_of(resource, &world.clusters()[cluster.index()], world);
         let address = now.or_else(planned);
         let state = state_of(resource, &world.clusters()[cluster.index()], world);

@@ -3,12 +3,13 @@
 use super::NbtNews;
 use super::holders::NameHolders;
 use super::measures::WaitIsOver;
+use super::promised::LookupTarget;
 use super::truth::NameTruth;
 use crate::base::SimTime;
 use crate::measure::ExpectationResult;
 use crate::measure::lookups::Lookup;
 use crate::nbt::{NameKind, NameState, NbtClient};
-use crate::scenario::{Audience, Ended, HostRef, LookupTarget, Plan, Witness};
+use crate::scenario::{Audience, Ended, HostRef, Plan, Witness};
 use crate::sim::{Happening, What, World};
 use crate::wins::world::now::wins_at;
 use crate::wins::world::{NameKnown, WinsNews};
@@ -135,7 +136,7 @@ impl NbtWitness {
     fn look_at(&self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {
-            let nbt = self.plan.group_of(*host).nbt.as_ref();
+            let nbt = self.plan.nbt_of(*host);
             nbt.is_some_and(|nbt| !nbt.server_addresses.is_empty())
         });
         let known = holder.is_none_or(|holder| {

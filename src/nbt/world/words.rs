@@ -1,8 +1,18 @@
 //! What a scenario file can say of a NetBT client.
 
-use crate::nbt::NbtProfile;
+use crate::nbt::{NbtProfile, Role};
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::parameters::{Parameters, parameters};
+use crate::scenario::grammar::{Spec, key, must, spec};
+use crate::scenario::parameters::{Parameters, Worded, parameters, words};
+use crate::wire::name_service::NodeType;
+
+words! { NodeType { "H" => H, "B" => B, "P" => P, "M" => M } }
+words! { Role {
+    "workstation" => Workstation,
+    "server" => Server,
+    "bdc" => BackupController,
+    "pdc" => PrimaryController,
+} }
 
 /// Parameters of the client profile that can be set one by one.
 pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
@@ -43,3 +53,31 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
             "as the version has it: no scenario was in need of another value";
     }
 };
+
+/// A client.
+pub static CLIENT: Spec = Spec {
+    more: PARAMETERS.keys,
+    ..spec(
+        "a NetBT client",
+        &[
+            key("servers", List(&HostOrAddress), "WINS servers, the primary first."),
+            key("domain", Ref("domain"), "Its domain or workgroup."),
+            key("role", Role::KIND, "Default workstation."),
+            key("node_type", NodeType::KIND, "Default H with a WINS server, else B."),
+            key(
+                "local_master",
+                Switch,
+                "Whether it is its subnet's master browser. Default false.",
+            ),
+        ],
+    )
+};
+
+/// A domain or workgroup.
+pub static DOMAIN: Spec = spec(
+    "a domain",
+    &[
+        must("name", BareName, "Its NetBIOS name."),
+        key("workgroup", Switch, "Whether it is a workgroup. Default false."),
+    ],
+);

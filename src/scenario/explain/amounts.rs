@@ -2,8 +2,8 @@
 
 use crate::base::{Odds, SimDuration, SimTime};
 use crate::measure::figures::so_many;
-use crate::scenario::expectation::{Amount, CountRange, Figure, Limit, Value};
-use crate::scenario::plan::DurationRange;
+use crate::scenario::limits::{Amount, CountRange, Figure, Limit, LimitValue};
+use crate::scenario::types::DurationRange;
 
 pub(crate) fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
@@ -24,10 +24,12 @@ pub(crate) fn time(d: SimDuration) -> String {
 
 /// A fixed or drawn length of time.
 pub(crate) fn drawn(range: DurationRange) -> String {
-    match range.is_fixed() {
-        true => time(range.low),
-        false => format!("{}..{}", time(range.low), time(range.high)),
-    }
+    between(range.ends())
+}
+
+/// The same by its ends.
+pub(crate) fn between((low, high): (SimDuration, SimDuration)) -> String {
+    if low == high { time(low) } else { format!("{}..{}", time(low), time(high)) }
 }
 
 /// Odds, as a percentage where that is exact to two places.
@@ -91,10 +93,10 @@ pub(crate) fn count_range(within: &CountRange) -> String {
 
 /// What is wanted of a measure.
 pub(crate) fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
-    let value = |v: Value| match v {
-        Value::Duration(d) => time(d),
-        Value::Count(n) => n.to_string(),
-        Value::Share(o) => odds(o),
+    let value = |v: LimitValue| match v {
+        LimitValue::Duration(d) => time(d),
+        LimitValue::Count(n) => n.to_string(),
+        LimitValue::Share(o) => odds(o),
     };
     let low = limit.at_least.map(|v| format!("at least {}", value(v)));
     let high = limit.at_most.map(|v| format!("at most {}", value(v)));

@@ -5,27 +5,28 @@
 //! The text depends on the plan alone.
 
 pub(crate) mod amounts;
-mod cluster;
 mod hosts;
-mod setup;
+mod programs;
 mod words;
 
-pub use super::entry::BundleRef;
-use super::expectation::{ExpectKind, Period};
+use super::expectation::{ExpectKind, Moment, Period};
 use super::fault::FaultSchedule;
-use super::plan::{HostPlan, HostRef, LinkPlan, MediumPlan, Plan, SubnetRef};
-use super::types::{KbPlan, VaryPlan, VaryValue};
+use super::plan::Plan;
+use super::setup::{Explained, Row};
+use super::types::{BundleRef, KbPlan, SubnetRef, VaryPlan, VaryValue};
+use super::world_plan::{HostPlan, LinkPlan};
+use crate::base::SimTime;
+use crate::net::MediumConfig;
+use crate::protocols::setups;
 use crate::wire::CodePage;
 use amounts::{clock, drawn, odds, plural, size, time};
-pub(crate) use cluster::{data_of, start_switches, value_name};
-pub(crate) use hosts::{notifies, pulls};
+pub(crate) use hosts::{changes, host_row};
+pub(crate) use programs::{data_of, value_name};
 use std::fmt::Write;
-pub use words::Words;
+pub use words::{Words, hosts_by_name, hosts_in_words};
 
 /// Lines are wrapped to this width.
 const WIDTH: usize = 100;
-/// Hosts that are named one by one where something is found of them.
-const NAMED_MAX: usize = 4;
 /// However wide the columns before it, the last one keeps this much.
 const LAST_MIN: usize = 30;
 
@@ -36,25 +37,25 @@ pub fn explain(plan: &Plan) -> String {
     let _ = writeln!(out, "{}", plan.title);
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
-    if plan.code_page != CodePage::DEFAULT || plan.has_national_names() {
+    let mut said = Explained::default();
+    setups().for_each(|setup| setup.explain(plan, &mut said));
+    if plan.code_page != CodePage::DEFAULT || said.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }
     section(&mut out, "reproduced failure", &plan.kb.iter().flat_map(failure).collect::<Vec<_>>());
     section(&mut out, "subnets", &subnets(plan));
     section(&mut out, "routers", &routers(plan));
     section(&mut out, "links", &links(plan));
-    section(&mut out, "domains", &domains(plan));
-    section(&mut out, "WINS servers", &hosts::servers(&words));
-    section(&mut out, "hosts", &hosts::groups(&words));
-    section(&mut out, "services", &setup::services(&words));
-    section(&mut out, "clusters", &setup::clusters(&words));
-    section(&mut out, "cluster groups", &setup::groups(&words));
+    said.before_hosts.iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    section(&mut out, "hosts", &hosts::groups(plan, said.of_hosts));
+    section(&mut out, "services", &programs::services(&words));
+    said.behind_hosts.iter().for_each(|(title, rows)| section(&mut out, title, rows));
     let rows = plan.workloads.iter();
     let rows: Vec<Row> = rows
         .map(|w| vec![w.name.clone(), with_reason(w.what.says.clone(), &w.background)])
         .collect();
     section(&mut out, "workloads", &rows);
-    section(&mut out, "faults", &faults(&words));
+    section(&mut out, "faults", &faults(plan));
     let mut steps: Vec<_> = plan.steps.iter().collect();
     steps.sort_by_key(|step| step.at);
     let rows = plan.installed.iter();
@@ -71,25 +72,9 @@ pub fn explain(plan: &Plan) -> String {
         .map(|p| vec![p.name.clone(), format!("every {}: {}", time(p.every), p.what.says)])
         .collect();
     section(&mut out, "probes", &rows);
-    section(&mut out, "expectations", &expects(&words));
+    section(&mut out, "expectations", &expects(plan));
     section(&mut out, "values a sweep tries", &plan.vary.iter().map(varied).collect::<Vec<_>>());
     out
-}
-
-/// Hosts in words: by name, or by entry of the file where a whole entry is meant; `nobody` for none.
-pub fn hosts_in_words(plan: &Plan, hosts: &[HostRef]) -> String {
-    if hosts.is_empty() { "nobody".to_string() } else { Words { plan }.hosts(hosts) }
-}
-
-/// Hosts by their own names, the first few of many.
-pub fn hosts_by_name(plan: &Plan, hosts: &[HostRef]) -> String {
-    let name = |host: &HostRef| plan.hosts[host.index()].name.as_str();
-    let names: Vec<&str> = hosts.iter().take(NAMED_MAX).map(name).collect();
-    match hosts.len() {
-        0 => "nobody".to_string(),
-        n if n > NAMED_MAX => format!("{} and {} more", names.join(", "), n - NAMED_MAX),
-        _ => names.join(" and "),
-    }
 }
 
 /// The values of a path in one line, or each alternative with what it changes in a line of its own.
@@ -122,9 +107,6 @@ fn failure(kb: &KbPlan) -> Vec<Row> {
     ];
     rows.into_iter().map(|(what, text)| vec![what.to_string(), text]).collect()
 }
-
-/// The cells of one row. The last one is wrapped; a line break in it begins a new line there.
-type Row = Vec<String>;
 
 /// Writes a section with its columns aligned; nothing for one without rows.
 fn section(out: &mut String, title: &str, rows: &[Row]) {
@@ -173,7 +155,7 @@ fn wrap(text: &str, room: usize) -> Vec<String> {
 }
 
 fn subnets(plan: &Plan) -> Vec<Row> {
-    let stands = |h: &HostPlan, s| h.subnet == s || h.interfaces.iter().any(|i| i.subnet == s);
+    let stands = |h: &HostPlan, s| h.address_on(s).is_some();
     let count = |s: usize| plan.hosts.iter().filter(|h| stands(h, SubnetRef(s as u32))).count();
     let rows = plan.subnets.iter().enumerate();
     rows.map(|(i, s)| {
@@ -190,10 +172,10 @@ fn routers(plan: &Plan) -> Vec<Row> {
         let stands: Vec<String> =
             router.attached.iter().map(|(s, a)| format!("{a} on {}", subnet(*s))).collect();
         let mut text = stands.join(", ");
-        if router.forward_broadcasts {
+        if router.config.forward_broadcasts {
             text.push_str("; forwards broadcasts");
         }
-        if router.directed_broadcasts {
+        if router.config.directed_broadcasts {
             text.push_str("; delivers directed broadcasts");
         }
         if router.implied {
@@ -213,8 +195,8 @@ fn links(plan: &Plan) -> Vec<Row> {
     plan.links.iter().map(row).collect()
 }
 
-fn medium(medium: &MediumPlan) -> String {
-    let mut parts = vec![format!("delay {}", drawn(medium.delay))];
+fn medium(medium: &MediumConfig) -> String {
+    let mut parts = vec![format!("delay {}", amounts::between(medium.delay))];
     if !medium.jitter.is_zero() {
         parts.push(format!("jitter {}", time(medium.jitter)));
     }
@@ -225,38 +207,26 @@ fn medium(medium: &MediumPlan) -> String {
         parts.push(format!("duplicates {}", odds(medium.duplicate)));
     }
     if !medium.reorder.is_never() {
-        parts.push(format!("holds {} back by {}", odds(medium.reorder), time(medium.reorder_by)));
+        parts.push(format!(
+            "holds {} back by {}",
+            odds(medium.reorder),
+            time(medium.reorder_extra)
+        ));
     }
-    if let Some(bits) = medium.bandwidth_bits {
+    if let Some(bits) = medium.bandwidth_bits_per_s {
         let (number, unit) = match bits {
             b if b % 1_000_000_000 == 0 => (b / 1_000_000_000, "Gbit/s"),
             b if b % 1_000_000 == 0 => (b / 1_000_000, "Mbit/s"),
             b if b % 1_000 == 0 => (b / 1_000, "kbit/s"),
             b => (b, "bit/s"),
         };
-        parts.push(format!("{number}{unit}, {} may wait", size(medium.queue_bytes)));
+        parts.push(format!("{number}{unit}, {} may wait", size(medium.queue_bytes_max)));
     }
     parts.join(", ")
 }
 
-fn domains(plan: &Plan) -> Vec<Row> {
-    let members = |d: usize| {
-        let of = |g: &super::plan::GroupPlan| {
-            g.nbt.as_ref().and_then(|n| n.domain).is_some_and(|r| r.index() == d)
-        };
-        plan.hosts.iter().filter(|h| of(&plan.groups[h.group.index()])).count()
-    };
-    let rows = plan.domains.iter().enumerate();
-    rows.map(|(i, domain)| {
-        let what = if domain.workgroup { "workgroup" } else { "domain" };
-        let members = plural(members(i), "member");
-        vec![domain.name.clone(), domain.netbios.clone(), format!("{what}, {members}")]
-    })
-    .collect()
-}
-
-fn faults(words: &Words<'_>) -> Vec<Row> {
-    let rows = words.plan.faults.iter();
+fn faults(plan: &Plan) -> Vec<Row> {
+    let rows = plan.faults.iter();
     rows.map(|fault| {
         let when = match fault.schedule {
             FaultSchedule::At(at) => clock(at),
@@ -292,16 +262,16 @@ fn with_reason(text: String, background: &Option<String>) -> String {
     }
 }
 
-fn expects(words: &Words<'_>) -> Vec<Row> {
-    let rows = words.plan.expects.iter();
+fn expects(plan: &Plan) -> Vec<Row> {
+    let rows = plan.expects.iter();
     rows.map(|expect| {
         let condition = &expect.condition.says;
         let (kind, when) = match &expect.kind {
-            ExpectKind::Never(period) => ("never", between(words, period)),
-            ExpectKind::Always(period) => ("always", between(words, period)),
-            ExpectKind::Reach(period) => ("once", between(words, period)),
+            ExpectKind::Never(period) => ("never", between(plan, period)),
+            ExpectKind::Always(period) => ("always", between(plan, period)),
+            ExpectKind::Reach(period) => ("once", between(plan, period)),
             ExpectKind::Goal { after, within, stays } => {
-                let mut text = format!("within {} after {}", time(*within), words.moment(*after));
+                let mut text = format!("within {} after {}", time(*within), moment(plan, *after));
                 if let Some(stays) = stays {
                     let _ = write!(text, ", and stays so for {}", time(*stays));
                 }
@@ -316,8 +286,22 @@ fn expects(words: &Words<'_>) -> Vec<Row> {
     .collect()
 }
 
-fn between(words: &Words<'_>, period: &Period) -> String {
-    format!("from {} to {}", words.moment(period.from), words.moment(period.until))
+fn between(plan: &Plan, period: &Period) -> String {
+    format!("from {} to {}", moment(plan, period.from), moment(plan, period.until))
+}
+
+fn moment(plan: &Plan, moment: Moment) -> String {
+    match moment {
+        Moment::At(SimTime::ZERO) => "the start".to_string(),
+        Moment::At(at) if at == SimTime::ZERO + plan.duration => "the end".to_string(),
+        Moment::At(at) => clock(at),
+        Moment::FaultBegins(f) => {
+            format!("the beginning of `{}`", plan.faults[f.index()].label)
+        }
+        Moment::FaultHeals(f) => format!("the end of `{}`", plan.faults[f.index()].label),
+        Moment::LastHeal => "the last fault has healed".to_string(),
+        Moment::Step(s) => format!("the step `{}`", plan.steps[s.index()].label),
+    }
 }
 
 #[cfg(test)]

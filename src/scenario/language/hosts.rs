@@ -1,9 +1,8 @@
-//! The keys of hosts: clock, processor, disk, client, WINS server and its partners.
+//! The keys of hosts: clock, processor, disk, invented services.
 
 use super::Kind::*;
-use super::{Kind, Spec, key, must, spec};
-use crate::protocols::keys;
-use crate::protocols::{NBT_PARAMETERS, WINS_PARAMETERS};
+use super::{Spec, key, must, spec};
+use crate::protocols::brought;
 use crate::scenario::grammar::data;
 use crate::scenario::parameters::{Parameters, parameters};
 use crate::sim::cpu::CpuConfig;
@@ -40,8 +39,6 @@ pub static HOST: Spec = spec(
     "a host",
     &[
         must("on", Ref("subnet"), "The subnet it stands on."),
-        key("nbt", Either(&[Switch, Table(&NBT)]), "NetBIOS over TCP/IP. Default: on."),
-        key("wins", Either(&[Switch, Table(&WINS)]), "The WINS service. Default: none."),
         key(
             "profile",
             Word(PROFILES),
@@ -62,16 +59,13 @@ pub static HOST: Spec = spec(
             "Of a template, how many of its hosts there are. Default: all.",
         ),
         key("computer", Text, "Its NetBIOS name. Default: its name in capitals."),
-        key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
-        key("user", Text, "Who logs on at boot; {n} stands for the host's number."),
-        key("group_names", List(&Text), "Group names it registers too."),
         key("boot_takes", Range, "From power-on to the first packet. Default 30s."),
         key("clock", Table(&CLOCK), "Its clock."),
         key("cpu", Table(&CPU), "Its processor."),
         key("disk", Table(&DISK), "Its disk."),
     ],
 )
-.with(|| keys(|p| p.hosts).collect());
+.with(|| brought(HOST.what, |p| p.hosts));
 
 /// A service or program that only the scenario knows.
 static PROGRAM: Spec = spec(
@@ -86,13 +80,9 @@ static PROGRAM: Spec = spec(
         key("writes", Either(&[Table(&WRITE), List(&Table(&WRITE))]), "What it writes as it runs."),
         key("keeps_open", List(&Text), "Registry keys it has open while it runs."),
         key("leaks_handles", Switch, "Whether they stay open at its stop (Q316772)."),
-        key(
-            "cluster_aware",
-            Switch,
-            "Whether its keys are in the cluster registry. Default false.",
-        ),
     ],
-);
+)
+.with(|| brought(PROGRAM.what, |_| &[]));
 
 static NEED: Spec = spec(
     "a needed value",
@@ -151,105 +141,3 @@ pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
     }
     without {}
 };
-
-static NBT: Spec = Spec {
-    more: NBT_PARAMETERS.keys,
-    ..spec(
-        "a NetBT client",
-        &[
-            key("servers", List(&HostOrAddress), "WINS servers, the primary first."),
-            key("domain", Ref("domain"), "Its domain or workgroup."),
-            key("role", Word(&["workstation", "server", "bdc", "pdc"]), "Default workstation."),
-            key("node_type", Word(&["H", "B", "P", "M"]), "Default H with a WINS server, else B."),
-            key(
-                "local_master",
-                Switch,
-                "Whether it is its subnet's master browser. Default false.",
-            ),
-        ],
-    )
-};
-
-/// A server to pull from.
-pub static PULL: Spec = spec(
-    "a pull partner entry",
-    &[
-        must("host", Ref("WINS server"), "The other server."),
-        key(
-            "interval",
-            Either(&[Interval, Word(&["none"])]),
-            "Time between pulls; none: left blank (Q147356). Default: the server's pull_interval.",
-        ),
-        key("at", TimeOfDay, "Time of day of the first pull (SpTime)."),
-        key("on_start", Switch, "Whether it pulls at service start. Default true."),
-        key("high_precedence", Switch, "MemberPrec of 1C members from there. Default false."),
-    ],
-);
-
-/// A server to notify.
-pub static PUSH: Spec = spec(
-    "a push partner entry",
-    &[
-        must("host", Ref("WINS server"), "The other server."),
-        key("after_changes", Number(0, 1_000_000), "Changes before a notification; at least 20."),
-        key("on_start", Switch, "Whether it notifies at service start. Default false."),
-        key("on_address_change", Switch, "RplOnAddressChg. Default false."),
-        key("only_dynamic", Switch, "OnlyDynRecs. Default false."),
-    ],
-);
-
-pub const PULLS: &[Kind] = &[Ref("WINS server"), Table(&PULL)];
-pub const PUSHES: &[Kind] = &[Ref("WINS server"), Table(&PUSH)];
-
-pub(super) static WINS: Spec = Spec {
-    more: WINS_PARAMETERS.keys,
-    ..spec(
-        "a WINS server",
-        &[
-            key("partners", Refs("WINS server"), "Servers it pulls from and notifies."),
-            key("pull_from", List(&Either(PULLS)), "Servers it pulls from."),
-            key("push_to", List(&Either(PUSHES)), "Servers it notifies."),
-            key(
-                "pull_interval",
-                Interval,
-                "Time between pulls where nothing else is said. Default 30min.",
-            ),
-            key(
-                "push_after_changes",
-                Number(0, 1_000_000),
-                "UpdateCount (at least 20). Default 20.",
-            ),
-            key("starts_after", Duration, "How long after its host's other services. Default 0s."),
-            key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
-            key(
-                "persona_non_grata",
-                List(&HostOrAddress),
-                "Owners whose records are never pulled (PersonaNonGrata). Default none.",
-            ),
-            key(
-                "lmhosts",
-                Either(&[Text, List(&Text)]),
-                "LMHOSTS files imported at service start.",
-            ),
-        ],
-    )
-};
-
-/// What a record in a database can be.
-pub const RECORD_KINDS: &[&str] = &["unique", "group", "internet-group", "multihomed"];
-/// The states of a record.
-pub const RECORD_STATES: &[&str] = &["active", "released", "tombstone"];
-
-/// What a static mapping can be.
-pub const STATIC_KINDS: &[&str] =
-    &["unique", "group", "domain-name", "internet-group", "multihomed"];
-
-/// A static mapping.
-pub static STATIC: Spec = spec(
-    "a static mapping",
-    &[
-        must("name", Name, "The name; with a suffix, only that record is made."),
-        key("kind", Word(STATIC_KINDS), "Default unique."),
-        key("addresses", List(&HostOrAddress), "1 to 25 addresses; one for a unique mapping."),
-    ],
-);

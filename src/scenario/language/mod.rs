@@ -4,7 +4,6 @@
 //! what is allowed from it, and the JSON schema is written from it. A key that is not here does not exist. In
 //! each table, and in each list of words, those most used come first: messages list them in this order.
 
-mod cluster;
 mod expects;
 mod hosts;
 mod kb;
@@ -12,17 +11,14 @@ mod story;
 mod words;
 
 pub use super::grammar::{Choice, Key, Kind, Spec};
-pub use cluster::{DATA, RARE_DATA, RESOURCE_PROPERTIES, SWITCHES};
 pub use expects::EXPECT;
 pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
-pub use hosts::{PULLS, PUSHES, RECORD_KINDS, RECORD_STATES, STATIC, STATIC_KINDS};
 pub use story::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
 pub use words::{Lead, lead, meanings, tables_of};
 
 use super::grammar::{key, must, spec};
-use crate::protocols::keys;
+use crate::protocols::brought;
 use Kind::*;
-use cluster::CLUSTER;
 pub use hosts::HOST;
 use kb::KB;
 
@@ -36,12 +32,6 @@ pub static SCENARIO: Spec = spec(
         key("host", Named("host", &Table(&HOST)), "Hosts; desk-{1..200} makes two hundred."),
         key("link", Named("link", &Table(&LINK)), "Point-to-point links."),
         key("router", Named("router", &Table(&ROUTER)), "Routers."),
-        key(
-            "domain",
-            Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
-            "Domains, workgroups.",
-        ),
-        key("cluster", Named("cluster", &Table(&CLUSTER)), "Clusters."),
         key("workload", Named("workload", &Table(&WORKLOAD)), "What clients do."),
         key("fault", List(&Table(&FAULT)), "What breaks."),
         key("step", List(&Table(&STEP)), "What operators and users do."),
@@ -66,7 +56,8 @@ pub static SCENARIO: Spec = spec(
         ),
         key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
     ],
-);
+)
+.with(|| brought(SCENARIO.what, |_| &[]));
 
 const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name with a table \
      of alternatives, each a table of paths and values, in which `remove` lists paths taken out.";
@@ -104,7 +95,7 @@ pub static ROUTER: Spec = spec(
         key("directed_broadcasts", Switch, "Whether directed broadcasts pass. Default false."),
     ],
 )
-.with(|| keys(|p| p.routers).collect());
+.with(|| brought(ROUTER.what, |p| p.routers));
 
 static LINK: Spec = Spec {
     more: MEDIUM,
@@ -117,11 +108,3 @@ static LINK: Spec = Spec {
         )],
     )
 };
-
-static DOMAIN: Spec = spec(
-    "a domain",
-    &[
-        must("name", BareName, "Its NetBIOS name."),
-        key("workgroup", Switch, "Whether it is a workgroup. Default false."),
-    ],
-);

@@ -5,9 +5,9 @@ use crate::base::{SimDuration, SimTime};
 use crate::scenario::check::says;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table};
-use crate::scenario::expectation::{CountRange, ExpectKind, ExpectPlan, Moment, Period};
+use crate::scenario::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::scenario::language::EXPECT;
-use crate::scenario::plan::HostRef;
+use crate::scenario::limits::CountRange;
 use crate::scenario::values;
 use std::sync::Arc;
 
@@ -109,14 +109,6 @@ impl Build<'_> {
             self.misplaced(table, "goal", "a measure is of the whole run: write `always`");
         }
         Some(ExpectKind::Goal { after, within, stays })
-    }
-
-    /// The hosts of a condition, every client by default.
-    pub(crate) fn askers(&mut self, table: &Table) -> Vec<HostRef> {
-        match table.get("hosts") {
-            Some(node) => self.host_set(node),
-            None => self.clients(),
-        }
     }
 
     /// A range of numbers from two keys; complains if neither is there but one is needed.

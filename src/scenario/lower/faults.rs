@@ -6,14 +6,16 @@ use crate::measure::definition::slug;
 use crate::scenario::check::says;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table, Value};
-use crate::scenario::fault::{FaultPlan, FaultRef, FaultSchedule};
+use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::language::FAULT;
+use crate::scenario::types::FaultRef;
 use crate::scenario::values;
 
 impl Build<'_> {
     pub(crate) fn faults(&mut self) {
         for (node, bundle) in self.one_by_one("fault") {
             let Some(table) = node.table() else { continue };
+            self.reading = node.span;
             let what = self.word(table, |p| p.faults);
             let schedule = self.schedule(&node, table);
             let lasts = table.parse("lasts", values::range);

@@ -2,54 +2,21 @@
 
 use super::Build;
 use super::names::in_capitals;
-use crate::base::{SimDuration, SimTime};
-use crate::nbt::NbtProfile;
-use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Entry, Node, Table};
+use crate::base::SimTime;
+use crate::protocols::setups;
+use crate::scenario::diagnose::Mistake;
+use crate::scenario::document::{Entry, Table};
 use crate::scenario::expand::{Expanded, expand, label};
 use crate::scenario::language::{CPU_PARAMETERS, DISK_PARAMETERS};
-use crate::scenario::plan::{
-    Boot, ClockPlan, DomainPlan, DomainRef, GroupPlan, GroupRef, HostPlan, HostProfile, HostRef,
-    NbtPlan, NbtRole, OwnName, PlainNbt, SubnetRef, WinsPlan,
-};
+use crate::scenario::types::{GroupRef, HostRef, SubnetRef};
 use crate::scenario::values;
+use crate::scenario::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use crate::sim::disk::DiskParams;
-use crate::wins::{WinsProfile, WinsVersion};
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, Suffix, WrittenName};
+use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 
 impl Build<'_> {
-    pub(super) fn domains(&mut self) {
-        for entry in self.named("domain") {
-            let table = entry.node.table();
-            let node = table.map_or(Some(&entry.node), |t| t.get("name"));
-            let netbios = in_capitals(node.and_then(Node::text).unwrap_or_default());
-            let workgroup = table.and_then(|t| t.switch("workgroup")).unwrap_or(false);
-            self.plan.domains.push(DomainPlan { name: entry.key.clone(), netbios, workgroup });
-        }
-    }
-
-    /// The domain a value names.
-    pub(super) fn domain(&mut self, node: &Node) -> Option<DomainRef> {
-        let name = node.text()?;
-        let found = self.plan.domains.iter().position(|d| d.name == name);
-        if found.is_none() {
-            let known: Vec<&str> = self.plan.domains.iter().map(|d| d.name.as_str()).collect();
-            let mistake = Mistake::new(node.span, format!("unknown domain `{name}`"));
-            let mistake = mistake.suggest(nearest(name, known.iter().copied()));
-            let mistake = match known.is_empty() {
-                true => mistake.note(
-                    "the scenario declares none: write [domain] and below it: corp = \"CORP\"",
-                ),
-                false => mistake.note(format!("domains: {}", known.join(", "))),
-            };
-            self.out.add(mistake);
-        }
-        found.map(|i| DomainRef(i as u32))
-    }
-
     pub(super) fn hosts(&mut self) {
         for (index, entry) in self.named("host").iter().enumerate() {
             let mut names = match expand(&entry.key) {
@@ -69,17 +36,13 @@ impl Build<'_> {
                 }
                 names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
             }
-            let runs_wins = match table.get("wins") {
-                Some(node) => table.switch("wins").unwrap_or(node.table().is_some()),
-                None => false,
-            };
             let subnet = table.get("on").and_then(|node| self.subnet(node));
             // A subnet that is missing or unknown has been reported; any other keeps the host known.
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetRef(0)));
             let Some(subnet) = subnet else { continue };
-            let group = self.group(entry, table, runs_wins);
+            let group = group(entry, table);
             for (n, made) in names.iter().enumerate() {
-                if n == 0 || runs_wins {
+                if n == 0 || group.is_apart {
                     self.plan.groups.push(group.clone());
                     self.group_entries.push(index);
                 }
@@ -125,14 +88,6 @@ impl Build<'_> {
             }
             None => Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO },
         };
-        let user = self.own_name(table.get("user"), made, Suffix::MESSENGER);
-        let mut extra_names = Vec::new();
-        for (key, group) in [("names", false), ("group_names", true)] {
-            for node in table.items(key) {
-                let name = self.own_name(Some(node), made, Suffix::SERVER);
-                extra_names.extend(name.map(|name| OwnName { name, group }));
-            }
-        }
         self.hosts_by_name.insert(made.name.clone(), host);
         self.hosts_by_computer.entry(computer.clone()).or_insert(host);
         self.plan.hosts.push(HostPlan {
@@ -143,69 +98,10 @@ impl Build<'_> {
             address: Ipv4Addr::UNSPECIFIED,
             interfaces: Vec::new(),
             boot,
-            user,
-            extra_names,
+            has_server: false,
+            needs_registry: false,
         });
-    }
-
-    fn own_name(
-        &mut self,
-        node: Option<&Node>,
-        made: &Expanded,
-        suffix: Suffix,
-    ) -> Option<NetbiosName> {
-        let node = node?;
-        let text = node.text()?.replace("{n}", &made.number);
-        if text.trim().is_empty() {
-            return None; // which has been reported
-        }
-        let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
-        written.map_err(|error| self.mistake(node.span, error.to_string())).ok()
-    }
-
-    /// What the hosts of an entry share; partners and servers come later, when all hosts are known.
-    pub(super) fn group(&mut self, entry: &Entry, table: &Table, runs_wins: bool) -> GroupPlan {
-        let (profile, name) = profile(table.text("profile").unwrap_or("nt40"));
-        let nbt_on = table.switch("nbt").unwrap_or(true);
-        if runs_wins && !nbt_on {
-            let span = table.get("nbt").map_or(entry.key_span, |n| n.span);
-            self.mistake(span, "a WINS server needs NetBIOS over TCP/IP");
-        }
-        if runs_wins && profile == HostProfile::W95 {
-            let span = table.get("wins").map_or(entry.key_span, |n| n.span);
-            self.mistake(span, "Windows 95 has no WINS server");
-        }
-        let mut behaviour = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
-        if matches!(profile, HostProfile::Nt351 { sp: 4.. }) {
-            behaviour.ands_subnets = false; // mended in service pack 4 (Q139985)
-        }
-        let nbt = nbt_on.then(|| NbtPlan {
-            node_type: NodeType::B,
-            server_addresses: Vec::new(),
-            server_hosts: Vec::new(),
-            domain: None,
-            role: NbtRole::Workstation,
-            local_master: false,
-            plain: PlainNbt { profile: behaviour.clone(), node_type: None, servers: Vec::new() },
-            profile: behaviour,
-            changed: Vec::new(),
-        });
-        let wins = runs_wins.then(|| fresh_wins(profile));
-        let boot_takes = table.parse("boot_takes", values::range);
-        let inner = |key| table.get(key).and_then(Node::table);
-        GroupPlan {
-            template: entry.key.clone(),
-            label: label(&entry.key),
-            profile,
-            clock: clock(inner("clock")),
-            cpu: CPU_PARAMETERS.read(inner("cpu"), GroupPlan::CPU),
-            disk: DISK_PARAMETERS.read(inner("disk"), DiskParams::default()),
-            boot_takes: boot_takes.unwrap_or(GroupPlan::BOOT_TAKES),
-            nbt,
-            wins,
-            registry: Vec::new(),
-            programs: Vec::new(),
-        }
+        setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
     /// Addresses: those the file gives first, then routers, then the other hosts in file order.
@@ -226,7 +122,6 @@ impl Build<'_> {
             }
         }
         self.given_interfaces();
-        self.reserve_virtual_addresses();
         self.address_routers();
         self.address_others();
         self.other_interfaces();
@@ -285,51 +180,35 @@ impl Build<'_> {
     }
 }
 
-fn clock(table: Option<&Table>) -> ClockPlan {
-    let Some(table) = table else { return ClockPlan::default() };
-    ClockPlan {
-        offset_ns: table.parse("offset", values::signed_range).unwrap_or_default(),
-        drift_ppb: table.parse("drift", values::drift_range).unwrap_or_default(),
+/// What the hosts of an entry share; registries and programs come later.
+pub(super) fn group(entry: &Entry, table: &Table) -> GroupPlan {
+    let clock = table.inner("clock");
+    GroupPlan {
+        template: entry.key.clone(),
+        label: label(&entry.key),
+        profile: profile(table.text("profile").unwrap_or("nt40")),
+        clock: ClockPlan {
+            offset_ns: clock.parse("offset", values::signed_range).unwrap_or_default(),
+            drift_ppb: clock.parse("drift", values::drift_range).unwrap_or_default(),
+        },
+        cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
+        disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
+        boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
+        is_apart: setups().any(|setup| setup.sets_apart(table)),
+        are_clients: false,
+        registry: Vec::new(),
+        programs: Vec::new(),
     }
 }
 
-/// A version, and the word the client's profiles have for it.
-fn profile(word: &str) -> (HostProfile, &str) {
-    let (release, sp) = match word.split_once("-sp") {
-        Some((release, sp)) => (release, sp.parse().ok()),
-        None => (word, None),
-    };
-    match release {
-        "nt35" => (HostProfile::Nt35 { sp: sp.unwrap_or(0) }, release),
-        "nt351" => (HostProfile::Nt351 { sp: sp.unwrap_or(5) }, release),
-        "w2k" => (HostProfile::W2k, release),
-        "w2k3" => (HostProfile::W2k3, release),
-        "w95" => (HostProfile::W95, release),
-        _ => (HostProfile::Nt40 { sp: sp.unwrap_or(6) }, word),
+/// The version that a word names.
+fn profile(word: &str) -> HostProfile {
+    match values::version(word) {
+        ("nt35", sp) => HostProfile::Nt35 { sp: sp.unwrap_or(0) },
+        ("nt351", sp) => HostProfile::Nt351 { sp: sp.unwrap_or(5) },
+        ("w2k", _) => HostProfile::W2k,
+        ("w2k3", _) => HostProfile::W2k3,
+        ("w95", _) => HostProfile::W95,
+        (_, sp) => HostProfile::Nt40 { sp: sp.unwrap_or(6) },
     }
-}
-
-/// A WINS server of a version, not set up.
-pub(super) fn fresh_wins(profile: HostProfile) -> WinsPlan {
-    WinsPlan {
-        pull_from: Vec::new(),
-        push_to: Vec::new(),
-        starts_after: SimDuration::ZERO,
-        profile: wins_profile(profile),
-        plain_profile: wins_profile(profile),
-        changed: Vec::new(),
-        statics: Vec::new(),
-        static_files: Vec::new(),
-    }
-}
-
-fn wins_profile(profile: HostProfile) -> WinsProfile {
-    let (version, sp) = match profile {
-        HostProfile::Nt35 { sp } => (WinsVersion::Nt35, sp),
-        HostProfile::Nt351 { sp } => (WinsVersion::Nt351, sp),
-        HostProfile::Nt40 { sp } => (WinsVersion::Nt40, sp),
-        HostProfile::W2k => (WinsVersion::W2k, 0),
-        HostProfile::W2k3 | HostProfile::W95 => (WinsVersion::W2k3, 0),
-    };
-    WinsProfile::new(version, sp)
 }

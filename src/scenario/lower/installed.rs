@@ -1,12 +1,14 @@
 //! Services that protocols bring to hosts and routers.
 
 use super::Build;
-use crate::base::SimDuration;
-use crate::protocols::{keys, protocols, words};
+use super::hosts::group;
+use crate::protocols::{keys, protocols, setups, words};
 use crate::scenario::document::{Table, write_value};
 use crate::scenario::installed::{Installed, InstalledPlan};
-use crate::scenario::plan::{Boot, DurationRange, GroupRef, HostPlan, HostRef, InterfacePlan};
+use crate::scenario::setup::Pass;
+use crate::scenario::types::{DurationRange, GroupRef, HostRef};
 use crate::scenario::word::Of;
+use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan, InterfacePlan};
 use std::net::Ipv4Addr;
 
 impl Build<'_> {
@@ -22,22 +24,21 @@ impl Build<'_> {
             let Some(router) = router else { continue };
             let attached = router.attached.clone();
             let Some((&(subnet, address), more)) = attached.split_first() else { continue };
-            let mut group = self.group(entry, table, false);
-            (group.nbt, group.boot_takes) = (None, DurationRange::fixed(SimDuration::ZERO));
-            self.plan.groups.push(group);
+            let boot_takes = DurationRange::default();
+            self.plan.groups.push(GroupPlan { boot_takes, ..group(entry, table) });
             self.group_entries.push(usize::MAX);
-            let interface = |&(subnet, address): &_| InterfacePlan { subnet, address };
+            let interface = |&(subnet, address): &_| InterfacePlan { subnet, address, bound: true };
             let host = HostRef(self.plan.hosts.len() as u32);
-            self.plan.hosts.push(HostPlan {
+            self.plan.world.hosts.push(HostPlan {
                 name: format!("router {}", entry.key),
                 computer: String::new(),
-                group: GroupRef(self.plan.groups.len() as u32 - 1),
+                group: GroupRef(self.plan.world.groups.len() as u32 - 1),
                 subnet,
                 address,
                 interfaces: more.iter().map(interface).collect(),
                 boot: Boot::Between { low: Default::default(), high: Default::default() },
-                user: None,
-                extra_names: Vec::new(),
+                has_server: false,
+                needs_registry: false,
             });
             self.router_hosts.push((index, host));
         }
@@ -52,6 +53,11 @@ impl Build<'_> {
     /// Whether the host of an entry gets its address in the run.
     pub(super) fn is_address_brought(&self, host: &Table) -> bool {
         protocols().any(|p| (p.brings_address)(host))
+    }
+
+    /// Protocols read what is theirs.
+    pub(super) fn pass(&mut self, pass: Pass) {
+        setups().for_each(|setup| setup.read(self, pass));
     }
 
     /// Protocols look at the finished plan.
@@ -84,6 +90,9 @@ impl Build<'_> {
             self.said
                 .fold_bytes(format!("{} = {}", entry.key, write_value(&entry.node)).as_bytes());
             if let Some(what) = (word.read)(self, entry) {
+                for host in &hosts {
+                    self.plan.hosts[host.index()].has_server |= what.is_server;
+                }
                 self.plan.installed.push(InstalledPlan { hosts: hosts.clone(), what });
             }
         }

@@ -2,9 +2,10 @@
 
 use super::Build;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Span, Value};
-use crate::scenario::plan::{InterfacePlan, SubnetRef};
+use crate::scenario::document::{Node, Span, Value, text_node};
+use crate::scenario::types::SubnetRef;
 use crate::scenario::values;
+use crate::scenario::world_plan::InterfacePlan;
 use std::net::Ipv4Addr;
 
 /// Adapters one host may have beside its first: more than any machine of the time had slots for.
@@ -55,13 +56,12 @@ impl Build<'_> {
         span: Span,
         address: Option<&Node>,
     ) {
-        let node = super::names::text_node(name, span);
+        let node = text_node(name, span);
         let Some(subnet) = self.subnet(&node) else { return };
         let start = address.and_then(|n| values::address(n.text()?).ok());
         for (n, host) in hosts.enumerate() {
             let plan = &self.plan.hosts[host];
-            let there = plan.subnet == subnet || plan.interfaces.iter().any(|i| i.subnet == subnet);
-            if there {
+            if plan.address_on(subnet).is_some() {
                 let message = format!("host `{}` is on subnet `{name}` already", plan.name);
                 self.mistake(span, message);
                 return;
@@ -76,7 +76,7 @@ impl Build<'_> {
                 (None, _) => self.free_interface(subnet, &owner, span),
             };
             let Some(address) = found else { return };
-            self.plan.hosts[host].interfaces.push(InterfacePlan { subnet, address });
+            self.plan.hosts[host].interfaces.push(InterfacePlan { subnet, address, bound: true });
         }
     }
 

@@ -3,14 +3,13 @@
 
 use super::Build;
 use crate::measure::catalogue;
-use crate::measure::definition::{Definition, Needs, slug};
-use crate::protocols::RULES;
-use crate::scenario::cluster::ClusterPlan;
+use crate::measure::definition::{Definition, slug};
+use crate::protocols::setups;
 use crate::scenario::condition::Measured;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
 use crate::scenario::document::{Node, Table, Value};
-use crate::scenario::expectation::{Figure, Limit, Value as LimitValue};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
+use crate::scenario::limits::{Figure, Limit, LimitValue};
 use crate::scenario::values;
 
 /// Names shown of a thing that a measure is about.
@@ -75,7 +74,8 @@ impl Build<'_> {
         };
         if let Some(definition) = catalogue::all().find(fits) {
             let parts = definition.parts(name).unwrap_or_default();
-            let lacks = self.lacks(definition.needs, parts.first().copied().unwrap_or_default());
+            let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
+            let lacks = setups().find_map(|p| p.lacks(&self.plan, definition.needs, &faults));
             if let Some(why) = lacks {
                 let message = format!("this scenario never measures `{name}`");
                 let mistake = Mistake::new(node.span, message).hint(why);
@@ -98,24 +98,13 @@ impl Build<'_> {
 
     /// Whether everything that the parts of a name refer to is in the scenario.
     fn are_there(&self, definition: &Definition, parts: &[&str]) -> bool {
-        let mut cluster = None;
         definition.placeholders().zip(parts).all(|(what, part)| match what {
             "LABEL" => self.faults_called(part).next().is_some(),
-            "SERVER" => self.plan.wins_servers().any(|s| self.plan.server_name(s) == *part),
-            "CLUSTER" => {
-                let several = self.plan.clusters.len() > 1;
-                let named =
-                    |c: &&ClusterPlan| if several { c.name == *part } else { part.is_empty() };
-                cluster = self.plan.clusters.iter().find(named);
-                cluster.is_some()
-            }
-            "GROUP" => cluster.is_some_and(|c| groups_of(c).any(|group| group == *part)),
             "ID" => {
                 part.parse::<u16>().is_ok_and(|id| catalogue::events().iter().any(|e| e.id == id))
             }
-            "RULE" => RULES.contains(part),
             "ARTICLE" => values::is_article(part),
-            _ => false,
+            _ => self.parts_for(definition, what, parts[0]).iter().any(|known| known == part),
         })
     }
 
@@ -135,50 +124,42 @@ impl Build<'_> {
 
     /// Names that this scenario records, or could.
     fn measure_names(&self) -> Vec<String> {
-        let plan = &self.plan;
-        let clusters: Vec<(&str, &ClusterPlan)> = match plan.clusters.as_slice() {
-            [one] => vec![("", one)],
-            several => several.iter().map(|c| (c.name.as_str(), c)).collect(),
-        };
         let mut names = Vec::new();
         for definition in catalogue::all() {
-            let of: Vec<&str> = definition.placeholders().collect();
-            let name = |parts: &[&str]| definition.named(parts);
-            match of.as_slice() {
-                [] => names.push(name(&[])),
-                ["LABEL"] => names.extend(plan.faults.iter().map(|f| name(&[&part_of(f)]))),
-                ["SERVER"] => {
-                    names.extend(plan.wins_servers().map(|s| name(&[&plan.server_name(s)])));
-                }
-                ["CLUSTER"] => names.extend(clusters.iter().map(|(c, _)| name(&[c]))),
-                ["CLUSTER", "GROUP"] => {
-                    for (cluster, plan) in &clusters {
-                        names.extend(groups_of(plan).map(|group| name(&[cluster, &group])));
-                    }
-                }
-                ["CLUSTER", "RULE"] => {
-                    for (cluster, _) in &clusters {
-                        names.extend(RULES.iter().map(|rule| name(&[cluster, rule])));
-                    }
-                }
-                _ => {}
+            let mut words = definition.placeholders();
+            let (outer, inner) = (words.next(), words.next());
+            let parts = |word: Option<&str>, first: &str| {
+                word.map_or(vec![String::new()], |word| self.parts_for(definition, word, first))
+            };
+            for first in parts(outer, "") {
+                let seconds = parts(inner, &first).into_iter();
+                names.extend(seconds.map(|second| definition.named(&[&first, &second])));
             }
         }
         names
     }
 
+    /// The things that a word in capitals stands for; `None` if they cannot be listed.
+    fn things(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+        match word {
+            "LABEL" => Some(self.plan.faults.iter().map(part_of).collect()),
+            _ => setups().find_map(|setup| setup.measured(&self.plan, word, within)),
+        }
+    }
+
+    /// The same as they stand in a name whose first open part is `first`: the only one may be left out.
+    fn parts_for(&self, definition: &Definition, word: &str, first: &str) -> Vec<String> {
+        let within = Some(first).filter(|first| !first.is_empty());
+        let all = self.things(word, within).unwrap_or_default();
+        let is_left_out = all.len() == 1 && definition.name.contains(&format!("{word}?"));
+        if is_left_out { vec![String::new()] } else { all }
+    }
+
     /// What can stand for the capitals of a name here.
     fn things_of(&self, definition: &Definition) -> String {
-        let plan = &self.plan;
         let all = definition.placeholders().map(|what| {
-            let known: Vec<String> = match what {
-                "LABEL" => plan.faults.iter().map(part_of).collect(),
-                "SERVER" => plan.wins_servers().map(|s| plan.server_name(s)).collect(),
-                "CLUSTER" => plan.clusters.iter().map(|cluster| cluster.name.clone()).collect(),
-                "GROUP" => plan.clusters.iter().flat_map(groups_of).collect(),
-                "RULE" => RULES.iter().map(|rule| rule.to_string()).collect(),
-                _ => vec!["a number that a machine here can log".into()],
-            };
+            let any = || vec!["a number that a machine here can log".into()];
+            let known = self.things(what, None).unwrap_or_else(any);
             let shown = listed(None, known.iter().map(String::as_str), LISTED);
             match known.is_empty() {
                 true => format!("{what}: the scenario has none"),
@@ -187,36 +168,6 @@ impl Build<'_> {
         });
         let all: Vec<String> = all.collect();
         format!("it is `{}`; {}", definition.shown(), all.join("; "))
-    }
-
-    /// What is missing for a measure to be recorded, in words.
-    fn lacks(&self, needs: Needs, part: &str) -> Option<&'static str> {
-        let plan = &self.plan;
-        let two_servers = plan.wins_servers().nth(1).is_some();
-        let heals = |f: &FaultPlan| f.length().is_some();
-        // Who is meant by words about a moment may be a server.
-        let hits = |f: &FaultPlan| {
-            let hosts = f.what.hosts.as_ref().map_or(&[][..], |target| &target.hosts);
-            hosts.iter().any(|&host| plan.server_on(host).is_some())
-        };
-        let (there, why) = match needs {
-            Needs::Nothing => return None,
-            Needs::LookUps => (plan.looked_up().next().is_some(), "nobody looks a name up"),
-            Needs::Clients => {
-                let any = plan.groups.iter().any(|group| group.nbt.is_some());
-                (any, "no host has NetBIOS over TCP/IP")
-            }
-            Needs::Server => (plan.wins_servers().next().is_some(), "no host runs WINS"),
-            Needs::TwoServers => (two_servers, "it takes two WINS servers"),
-            Needs::ServerHit => {
-                (self.faults_called(part).any(hits), "that fault hits no WINS server")
-            }
-            Needs::HealAndTwoServers if !two_servers => (false, "it takes two WINS servers"),
-            Needs::HealAndTwoServers => {
-                (self.faults_called(part).any(heals), "that fault never ends: give it `lasts`")
-            }
-        };
-        (!there).then_some(why)
     }
 }
 
@@ -227,8 +178,4 @@ fn part_of(fault: &FaultPlan) -> String {
         FaultSchedule::Every { .. } => format!("{label}.1"),
         _ => label,
     }
-}
-
-fn groups_of(cluster: &ClusterPlan) -> impl Iterator<Item = String> {
-    cluster.config.groups.iter().map(|group| slug(&group.name))
 }

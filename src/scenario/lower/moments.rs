@@ -6,9 +6,8 @@ use crate::base::{SimDuration, SimTime};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::Node;
 use crate::scenario::expectation::Moment;
-use crate::scenario::fault::{FaultPlan, FaultRef, FaultSchedule};
-use crate::scenario::plan::DurationRange;
-use crate::scenario::step::StepRef;
+use crate::scenario::fault::{FaultPlan, FaultSchedule};
+use crate::scenario::types::{DurationRange, FaultRef, StepRef};
 use crate::scenario::values;
 
 /// When a moment comes.

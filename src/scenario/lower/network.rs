@@ -1,13 +1,13 @@
 //! Subnets, routers, links, and which address belongs to whom.
 
-use super::{Build, SubnetRef};
+use super::Build;
 use crate::base::{Odds, SimDuration};
+use crate::net::{MediumConfig, RouterConfig};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::{Node, Span, Table};
-use crate::scenario::plan::{
-    DurationRange, LinkPlan, LinkRef, MediumPlan, RouterPlan, RouterRef, SubnetPlan,
-};
+use crate::scenario::types::{DurationRange, LinkRef, RouterRef, SubnetRef};
 use crate::scenario::values;
+use crate::scenario::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use std::net::Ipv4Addr;
 
 /// What may wait for a slow line, in bytes, unless the file says otherwise.
@@ -55,8 +55,10 @@ impl Build<'_> {
             let mut router = RouterPlan {
                 name: entry.key.clone(),
                 attached: Vec::new(),
-                forward_broadcasts: table.switch("forward_broadcasts").unwrap_or(false),
-                directed_broadcasts: table.switch("directed_broadcasts").unwrap_or(false),
+                config: RouterConfig {
+                    forward_broadcasts: table.is_on("forward_broadcasts"),
+                    directed_broadcasts: table.is_on("directed_broadcasts"),
+                },
                 implied: false,
             };
             for node in table.items("on") {
@@ -138,8 +140,7 @@ impl Build<'_> {
                 let router = RouterPlan {
                     name: format!("{name}-router"),
                     attached: vec![(subnet, Ipv4Addr::UNSPECIFIED)],
-                    forward_broadcasts: false,
-                    directed_broadcasts: false,
+                    config: RouterConfig::default(),
                     implied: true,
                 };
                 self.claim(&router.name, "router", node.span);
@@ -307,17 +308,17 @@ impl Build<'_> {
     }
 }
 
-fn medium(table: &Table, delay: DurationRange) -> MediumPlan {
+fn medium(table: &Table, delay: DurationRange) -> MediumConfig {
     let odds = |key| table.parse(key, values::odds).unwrap_or(Odds::NEVER);
     let reorder_by = table.parse("reorder_by", values::duration);
-    MediumPlan {
-        delay: table.parse("delay", values::range).unwrap_or(delay),
+    MediumConfig {
+        delay: table.parse("delay", values::range).unwrap_or(delay).ends(),
         jitter: table.parse("jitter", values::duration).unwrap_or(SimDuration::ZERO),
         loss: odds("loss"),
         duplicate: odds("duplicate"),
         reorder: odds("reorder"),
-        reorder_by: reorder_by.unwrap_or(SimDuration::from_millis(10)),
-        bandwidth_bits: table.parse("bandwidth", values::bandwidth),
-        queue_bytes: table.parse("queue", values::size).unwrap_or(QUEUE_BYTES),
+        reorder_extra: reorder_by.unwrap_or(SimDuration::from_millis(10)),
+        bandwidth_bits_per_s: table.parse("bandwidth", values::bandwidth),
+        queue_bytes_max: table.parse("queue", values::size).unwrap_or(QUEUE_BYTES),
     }
 }

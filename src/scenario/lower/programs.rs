@@ -1,18 +1,21 @@
 //! Registries and invented programs of hosts: keys, values, `.reg` texts, what a service does.
+//!
+//! An invented program takes time to start and stop, reads its parameters, writes into the registry while it
+//! runs, and may crash.
 
 use super::Build;
 use crate::base::{Odds, SimDuration};
 use crate::registry::{
     KeyPath, PassedOver, PathError, REG_QWORD, RegFile, RegMistake, Value as Data, reg_file_text,
 };
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Table, Value};
-use crate::scenario::language::{DATA, RARE_DATA};
-use crate::scenario::plan::DurationRange;
-use crate::scenario::program::{
-    FilePlan, NeedPlan, ProgramPlan, RegistryFile, WriteData, WritePlan,
-};
+use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::document::{Node, Span, Table, Value};
+use crate::scenario::registry_file::RegistryFile;
+use crate::scenario::target::HostTarget;
+use crate::scenario::types::{DurationRange, HostRef};
 use crate::scenario::values;
+use crate::sim::shared::Flush;
+use crate::sim::{ProgramFile, ProgramSpec, ProgramWrite};
 use std::sync::Arc;
 
 /// How long an invented service takes to start, and to stop, unless the file says otherwise.
@@ -32,6 +35,10 @@ const KINDS: [&str; 12] = [
     "REG_RESOURCE_REQUIREMENTS_LIST",
     "REG_QWORD",
 ];
+/// What a value of the registry can be written as, in words.
+const DATA: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
+/// What the rarer kinds are written as.
+const RARE_DATA: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \"REG_NONE\", hex = \"0a ff\" }";
 /// Mistakes of a `.reg` text that are shown; the others are of the same kind as a rule.
 const REG_MISTAKES_SHOWN: usize = 5;
 
@@ -113,16 +120,11 @@ impl Build<'_> {
         let inline = own.contains('\n');
         let (path, text) = match inline {
             true => (String::new(), own.to_string()),
-            false => match self.read_file(own) {
-                Ok(bytes) => (own.to_string(), reg_file_text(&bytes)),
-                Err(why) => {
-                    let mistake = Mistake::new(node.span, format!("cannot read `{own}`"));
-                    let note = "files are looked for in the folder of the scenario; a text of several lines is \
-                                taken as it stands";
-                    self.out.add(mistake.hint(why).note(note));
-                    return None;
-                }
-            },
+            false => {
+                let bytes =
+                    self.read_file(node, "; a text of several lines is taken as it stands")?;
+                (own.to_string(), reg_file_text(&bytes))
+            }
         };
         let parsed = RegFile::parse(&text);
         let mut file = RegistryFile { path, contents: Arc::default(), text: text.into() };
@@ -171,15 +173,50 @@ impl Build<'_> {
         }
     }
 
-    /// What is in the registry of a host entry before its first boot.
-    pub(crate) fn registry_files(&mut self, table: &Table) -> Vec<RegistryFile> {
-        table.items("registry").iter().filter_map(|node| self.reg_text(node)).collect()
+    /// What is in registries before the first boot, and the programs a scenario invents.
+    pub(super) fn programs_of_hosts(&mut self) {
+        for (host, table) in self.first_hosts() {
+            let group = self.plan.hosts[host.index()].group.index();
+            let files = table.items("registry").iter().filter_map(|node| self.reg_text(node));
+            self.plan.groups[group].registry = files.collect();
+            self.plan.groups[group].programs = self.programs(table);
+        }
+    }
+
+    /// Whether a host has an invented service; complains if not.
+    pub(crate) fn has_program(&mut self, host: HostRef, program: &str, span: Span) -> bool {
+        let programs = &self.plan.group_of(host).programs;
+        if programs.iter().any(|p| p.name.eq_ignore_ascii_case(program)) {
+            return true;
+        }
+        let name = &self.plan.hosts[host.index()].name;
+        let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
+        let mistake = Mistake::new(span, format!("host `{name}` has no service `{program}`"));
+        let mistake = mistake.suggest(nearest(program, known.iter().copied()));
+        let template = &self.plan.group_of(host).template;
+        let write = format!("[host.\"{template}\".service.{program}]");
+        self.out.add(match known.is_empty() {
+            true => {
+                mistake.note(format!("it must be installed on every node that can run it: {write}"))
+            }
+            false => mistake.note(format!("services there: {}", known.join(", "))),
+        });
+        false
+    }
+
+    /// Every host that may be meant must have the service.
+    pub(crate) fn have_program(&mut self, hosts: &HostTarget, program: &str, span: Span) {
+        for &host in &hosts.hosts {
+            if !self.has_program(host, program, span) {
+                return;
+            }
+        }
     }
 
     /// The services and programs of a host entry.
-    pub(crate) fn programs(&mut self, table: &Table) -> Vec<ProgramPlan> {
+    pub(crate) fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let Some(list) = table.get("service").and_then(Node::table) else { return Vec::new() };
-        let mut programs: Vec<ProgramPlan> = Vec::new();
+        let mut programs: Vec<ProgramSpec> = Vec::new();
         for entry in &list.entries {
             let Some(table) = entry.node.table() else { continue };
             let other = programs.iter().find(|p| p.name.eq_ignore_ascii_case(&entry.key));
@@ -194,13 +231,10 @@ impl Build<'_> {
         programs
     }
 
-    fn program(&mut self, name: &str, table: &Table) -> ProgramPlan {
-        let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN);
-        let never = Odds { numerator: 0, denominator: 1 };
-        let keys = |build: &mut Self, key| -> Vec<KeyPath> {
-            table.items(key).iter().filter_map(|node| build.registry_key(node)).collect()
-        };
-        let keeps_open = keys(self, "keeps_open");
+    fn program(&mut self, name: &str, table: &Table) -> ProgramSpec {
+        let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).ends();
+        let keys = table.items("keeps_open").iter();
+        let keeps_open: Vec<KeyPath> = keys.filter_map(|node| self.registry_key(node)).collect();
         let leaks_handles = table.switch("leaks_handles").unwrap_or(false);
         if let (true, true, Some(node)) =
             (leaks_handles, keeps_open.is_empty(), table.get("leaks_handles"))
@@ -208,23 +242,23 @@ impl Build<'_> {
             let mistake = Mistake::new(node.span, "this service keeps no key open");
             self.out.add(mistake.hint("add `keeps_open`"));
         }
-        ProgramPlan {
+        ProgramSpec {
             name: name.to_string(),
             automatic: table.switch("automatic").unwrap_or(false),
             starts_in: range("starts_in"),
             stops_in: range("stops_in"),
-            start_fails: table.parse("start_fails", values::odds).unwrap_or(never),
+            start_fails: table.parse("start_fails", values::odds).unwrap_or(Odds::NEVER),
             crashes_every: table.parse("crashes_every", values::interval),
             needs: self.needs(table),
             writes: self.writes(table),
             files: self.files(table),
             keeps_open,
             leaks_handles,
-            cluster_aware: table.switch("cluster_aware").unwrap_or(false),
+            hive: None,
         }
     }
 
-    fn needs(&mut self, table: &Table) -> Vec<NeedPlan> {
+    fn needs(&mut self, table: &Table) -> Vec<(KeyPath, String, Option<Data>)> {
         let mut needs = Vec::new();
         for node in table.items("needs") {
             let Some(table) = node.table() else { continue };
@@ -232,13 +266,13 @@ impl Build<'_> {
             let data = table.get("data").map(|n| self.registry_data(n));
             let value = table.text("value").unwrap_or_default().to_string();
             if let (Some(key), true) = (key, data != Some(None)) {
-                needs.push(NeedPlan { key, value, data: data.flatten() });
+                needs.push((key, value, data.flatten()));
             }
         }
         needs
     }
 
-    fn writes(&mut self, table: &Table) -> Vec<WritePlan> {
+    fn writes(&mut self, table: &Table) -> Vec<ProgramWrite> {
         let mut writes = Vec::new();
         for node in table.items("writes") {
             let Some(table) = node.table() else { continue };
@@ -251,10 +285,7 @@ impl Build<'_> {
                 self.mistake(file.span, "`value` and `data` are of a registry key");
             }
             let key = table.get("key").and_then(|n| self.registry_key(n));
-            let data = match table.get("data") {
-                Some(node) => self.registry_data(node).map(WriteData::Fixed),
-                None => Some(WriteData::Count),
-            };
+            let data = table.get("data").map_or(Some(None), |n| self.registry_data(n).map(Some));
             let every = table.parse("every", values::range);
             if let (Some(every), Some(node)) = (every, table.get("every"))
                 && every.low.is_zero()
@@ -263,13 +294,13 @@ impl Build<'_> {
             }
             let value = table.text("value").unwrap_or_default().to_string();
             if let (Some(key), Some(data), Some(every)) = (key, data, every) {
-                writes.push(WritePlan { key, value, data, every });
+                writes.push(ProgramWrite { key, value, data, every: every.ends() });
             }
         }
         writes
     }
 
-    fn files(&mut self, table: &Table) -> Vec<FilePlan> {
+    fn files(&mut self, table: &Table) -> Vec<ProgramFile> {
         let mut files = Vec::new();
         for table in table.items("writes").iter().filter_map(|node| node.table()) {
             let Some(node) = table.get("file") else { continue };
@@ -284,8 +315,8 @@ impl Build<'_> {
                 );
             }
             if let Some(every) = table.parse("every", values::range) {
-                let delayed = table.switch("delayed").unwrap_or(false);
-                files.push(FilePlan { path, every, delayed });
+                let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
+                files.push(ProgramFile { path, every: every.ends(), flush });
             }
         }
         files

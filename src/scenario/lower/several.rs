@@ -3,10 +3,10 @@
 
 use super::Build;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Node, Span, Table, Value};
-use crate::scenario::entry::{BundlePlan, BundleRef};
+use crate::scenario::document::{Entry, Node, Table, Value};
 use crate::scenario::language::{EACH_OF, FAULT};
 use crate::scenario::plan::Plan;
+use crate::scenario::types::{BundlePlan, BundleRef};
 
 /// Whether a key beside `each_of` is a time, which counts for each that does not say otherwise.
 fn is_shared(entry: &Entry) -> bool {
@@ -50,18 +50,6 @@ impl Build<'_> {
             }));
         }
         all
-    }
-
-    /// Where the faults or steps of the file stand, one by one.
-    pub(super) fn places_of(&self, key: &str) -> Vec<Span> {
-        let mut places = Vec::new();
-        for (node, table) in self.listed(key) {
-            match table.get(EACH_OF) {
-                Some(each) => places.extend(each.items().iter().map(|part| part.span)),
-                None => places.push(node.span),
-            }
-        }
-        places
     }
 
     /// Gives entries that stand for several the labels that the file does not give, once those of their parts

@@ -5,7 +5,8 @@ use crate::measure::definition::slug;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Entry, Table};
 use crate::scenario::language::STEP;
-use crate::scenario::step::{StepPlan, StepRef};
+use crate::scenario::step::StepPlan;
+use crate::scenario::types::StepRef;
 
 impl Build<'_> {
     pub(super) fn steps(&mut self) {
@@ -19,6 +20,7 @@ impl Build<'_> {
             if action(table).is_none() {
                 continue;
             }
+            self.reading = node.span;
             let what = self.word(table, |p| p.steps);
             let label = table.text("label").map_or_else(|| made_label(table), str::to_string);
             if let (Some(twin), Some(node)) = (self.labelled_like(&label), table.get("label")) {
@@ -28,6 +30,7 @@ impl Build<'_> {
                 self.step_labels.entry(label).or_insert(StepRef(u32::MAX));
                 continue;
             };
+            self.idle_if_off(what.by.clone());
             let mut unique = label.clone();
             let mut n = 2;
             while self.step_labels.contains_key(&unique) {

@@ -4,18 +4,19 @@ use super::Changed;
 use super::measures::WinsMeasures;
 use super::now::{record_count, wins_at};
 use super::steps::state_of;
+use super::words::RECORD_STATES;
 use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Table, Value};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
-use crate::scenario::language::{RECORD_STATES, STATIC_KINDS};
+use crate::scenario::parameters::Worded;
 use crate::scenario::{
     Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, word,
 };
 use crate::sim::{What, World};
-use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState};
+use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
 use crate::wire::NetbiosName;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -145,7 +146,7 @@ static SERVER_KNOWS: Spec = spec(
         key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
         key("version_max", Number(0, i64::MAX as u64), "The most its version may be."),
         key("state", Word(RECORD_STATES), "Default active."),
-        key("kind", Word(STATIC_KINDS), "Its kind."),
+        key("kind", StaticType::KIND, "Its kind."),
         key("static", Switch, "Whether it is static."),
     ],
 );

@@ -1,10 +1,15 @@
 //! What WINS says to the scenario language. The server beside it does not know it.
 
 mod conditions;
+pub(crate) mod explain;
 pub(crate) mod measures;
 mod news;
 pub(crate) mod now;
+pub mod plan;
 mod probes;
+mod reading;
+mod registry;
+mod remarks;
 mod steps;
 mod witness;
 pub(crate) mod words;

@@ -1,14 +1,15 @@
 //! What administrators do at WINS servers.
 
-use super::now::{partners_of, serving};
+use super::explain::{notifies, pulls};
+use super::now::serving;
+use super::plan::{NewPartners, partners_of};
+use super::words::{PULLS, PUSHES, RECORD_KINDS, RECORD_STATES, STATIC};
+use crate::nbt::world::promised::{GivenUp, Named};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
-use crate::scenario::language::{PULLS, PUSHES, RECORD_KINDS, RECORD_STATES, STATIC};
-use crate::scenario::{
-    Build, GivenUp, HostRef, Named, NewPartners, Step, Word, away, notifies, pulls, word,
-};
+use crate::scenario::{Build, HostRef, Step, Word, away, word};
 use crate::sim::{HostId, Life, World};
 use crate::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
@@ -28,8 +29,7 @@ pub static STEPS: &[Word<Step>] = &[
             let mapping = build.static_mapping(table, entry.node.span);
             let (server, mapping) = (server?, mapping?);
             let what = format!("static {} typed in", build.words().mapping(&mapping));
-            let mapping = mapping.mapping();
-            let names = build.names_given(server, &mapping);
+            let names = build.plan.names_given(server, &mapping);
             let step = at_server(build, server, what, OperatorAction::AddStatic(mapping));
             Some(names.into_iter().fold(step, Step::tells))
         },
@@ -42,7 +42,7 @@ pub static STEPS: &[Word<Step>] = &[
             let server = server_of(build, table);
             let file = table.get("file").and_then(|n| build.lmhosts(n));
             let (server, file) = (server?, file?);
-            let names = build.names_in(server, &file);
+            let names = build.plan.names_in(server, &file);
             let what = format!("{} imported", file.path);
             let action = OperatorAction::ImportLmhosts { text: file.text };
             Some(names.into_iter().fold(at_server(build, server, what, action), Step::tells))
@@ -61,8 +61,8 @@ pub static STEPS: &[Word<Step>] = &[
             let server = server_of(build, table)?;
             let (pull_from, push_to) = build.partners(server, table);
             let words = build.words();
-            let pulls = pull_from.iter().map(|p| pulls(p, &words.server(p.host)));
-            let pushes = push_to.iter().map(|p| notifies(p, &words.server(p.host)));
+            let pulls = pull_from.iter().map(|p| pulls(&p.how, &words.server(p.host)));
+            let pushes = push_to.iter().map(|p| notifies(&p.how, &words.server(p.host)));
             let all: Vec<String> = pulls.chain(pushes).collect();
             let all = if all.is_empty() { "has no partners".into() } else { all.join("; ") };
             let says = format!("{} from now on: {all}", words.server(server));

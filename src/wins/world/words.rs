@@ -1,11 +1,20 @@
 //! What a scenario file can say of a WINS server.
 
 use crate::scenario::document::{Node, Value};
-use crate::scenario::grammar::Kind::{self, *};
-use crate::scenario::parameters::{Parameters, Setting, Written, parameters, words};
-use crate::wins::{CommitMode, GroupMask, WinsProfile};
+use crate::scenario::grammar::Kind::*;
 
-words! { CommitMode { "lazy" => CommitMode::Lazy, "strict" => CommitMode::Strict, } }
+use crate::scenario::grammar::{Kind, Spec, key, must, spec};
+use crate::scenario::parameters::{Parameters, Setting, Worded, Written, parameters, words};
+use crate::wins::{CommitMode, GroupMask, StaticType, WinsProfile};
+
+words! { CommitMode { "lazy" => Lazy, "strict" => Strict } }
+words! { StaticType {
+    "unique" => Unique,
+    "group" => Group,
+    "domain-name" => DomainName,
+    "internet-group" => InternetGroup,
+    "multihomed" => Multihomed,
+} }
 
 /// With one that is no mask, none of them counts.
 impl Setting for Vec<GroupMask> {
@@ -111,3 +120,86 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
             "the same in all versions: no scenario was in need of another value";
     }
 };
+
+/// A server to pull from.
+pub static PULL: Spec = spec(
+    "a pull partner entry",
+    &[
+        must("host", Ref("WINS server"), "The other server."),
+        key(
+            "interval",
+            Either(&[Interval, Word(&["none"])]),
+            "Time between pulls; none: left blank (Q147356). Default: the server's pull_interval.",
+        ),
+        key("at", TimeOfDay, "Time of day of the first pull (SpTime)."),
+        key("on_start", Switch, "Whether it pulls at service start. Default true."),
+        key("high_precedence", Switch, "MemberPrec of 1C members from there. Default false."),
+    ],
+);
+
+/// A server to notify.
+pub static PUSH: Spec = spec(
+    "a push partner entry",
+    &[
+        must("host", Ref("WINS server"), "The other server."),
+        key("after_changes", Number(0, 1_000_000), "Changes before a notification; at least 20."),
+        key("on_start", Switch, "Whether it notifies at service start. Default false."),
+        key("on_address_change", Switch, "RplOnAddressChg. Default false."),
+        key("only_dynamic", Switch, "OnlyDynRecs. Default false."),
+    ],
+);
+
+pub(super) const PULLS: &[Kind] = &[Ref("WINS server"), Table(&PULL)];
+
+pub(super) const PUSHES: &[Kind] = &[Ref("WINS server"), Table(&PUSH)];
+
+/// A server.
+pub static SERVER: Spec = Spec {
+    more: PARAMETERS.keys,
+    ..spec(
+        "a WINS server",
+        &[
+            key("partners", Refs("WINS server"), "Servers it pulls from and notifies."),
+            key("pull_from", List(&Either(PULLS)), "Servers it pulls from."),
+            key("push_to", List(&Either(PUSHES)), "Servers it notifies."),
+            key(
+                "pull_interval",
+                Interval,
+                "Time between pulls where nothing else is said. Default 30min.",
+            ),
+            key(
+                "push_after_changes",
+                Number(0, 1_000_000),
+                "UpdateCount (at least 20). Default 20.",
+            ),
+            key("starts_after", Duration, "How long after its host's other services. Default 0s."),
+            key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
+            key(
+                "persona_non_grata",
+                List(&HostOrAddress),
+                "Owners whose records are never pulled (PersonaNonGrata). Default none.",
+            ),
+            key(
+                "lmhosts",
+                Either(&[Text, List(&Text)]),
+                "LMHOSTS files imported at service start.",
+            ),
+        ],
+    )
+};
+
+/// What a record in a database can be.
+pub const RECORD_KINDS: &[&str] = &["unique", "group", "internet-group", "multihomed"];
+
+/// The states of a record.
+pub const RECORD_STATES: &[&str] = &["active", "released", "tombstone"];
+
+/// A static mapping.
+pub static STATIC: Spec = spec(
+    "a static mapping",
+    &[
+        must("name", Name, "The name; with a suffix, only that record is made."),
+        key("kind", StaticType::KIND, "Default unique."),
+        key("addresses", List(&HostOrAddress), "1 to 25 addresses; one for a unique mapping."),
+    ],
+);

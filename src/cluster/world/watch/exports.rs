@@ -11,7 +11,7 @@ const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" 
 
 /// Adds them: names and bytes.
 pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(String, Vec<u8>)>) {
-    let (cluster, place) = (&plan.clusters[site], &world.clusters()[site]);
+    let (cluster, place) = (&plan.clusters()[site], &world.clusters()[site]);
     let Some(disk) = cluster.config.quorum_disk().and_then(|disk| place.signature(disk)) else {
         return;
     };
@@ -27,7 +27,7 @@ pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(Str
         let config = database.resource_config(resource, &cluster.config);
         let name = config.map_or_else(|| resource.0.to_string(), |config| config.name.to_string());
         let owner =
-            if plan.clusters.len() > 1 { format!("{}-", cluster.name) } else { String::new() };
+            if plan.clusters().len() > 1 { format!("{}-", cluster.name) } else { String::new() };
         let name = format!("{owner}{name}-{number:08}");
         let mut registry = Registry::new();
         let how = Restore { checks: Checks::All, ..Restore::by(CALLER) };

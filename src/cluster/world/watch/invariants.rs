@@ -15,10 +15,10 @@ use crate::base::SimTime;
 use crate::cluster::world::ClusterSite;
 use crate::cluster::world::measures::rule;
 use crate::cluster::world::news::ClusterNews;
+use crate::cluster::world::plan::ClusterPlan;
 use crate::cluster::{
     ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, Observation, ResourceId,
 };
-use crate::scenario::ClusterPlan;
 use crate::sim::shared::Violation;
 use crate::sim::{Happening, What, World};
 use std::collections::BTreeMap;

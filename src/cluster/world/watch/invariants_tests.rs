@@ -78,8 +78,8 @@ impl Story {
     fn new(profile: ClusterProfile) -> Story {
         let none = |_: &str| Err(String::new());
         let mut plan = load("story.toml", SCENARIO, &[], &none).expect("a scenario");
-        plan.clusters[0].config.profile = profile;
-        let resources = &plan.clusters[0].config.resources;
+        plan.parts.of_mut::<ClusterPlan>()[0].config.profile = profile;
+        let resources = &plan.clusters()[0].config.resources;
         let stock = resources.iter().position(|r| r.name == "stock").expect("it is there");
         let stock = ResourceId(stock as u16);
         let listed =
@@ -100,7 +100,7 @@ impl Story {
 
     fn tell(&mut self, node: NodeId, what: What) {
         self.at += SimDuration::from_millis(10);
-        self.invariants.take(self.at, what, node, &self.plan.clusters[0], &self.look);
+        self.invariants.take(self.at, what, node, &self.plan.clusters()[0], &self.look);
     }
 
     fn seen(&mut self, node: NodeId, observation: Observation) {

@@ -4,10 +4,10 @@
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::news::key_number;
 use crate::cluster::world::now::name_of;
+use crate::cluster::world::plan::ClusterPlan;
 use crate::cluster::world::{ClusterSite, ClusteredHost};
 use crate::cluster::{ClusterProfile, GroupId, NodeId, ResourceId};
 use crate::registry::KeyPath;
-use crate::scenario::ClusterPlan;
 use crate::sim::{Host, Life, World};
 
 /// A registry checkpoint as the cluster database of a node lists it.

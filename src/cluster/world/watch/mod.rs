@@ -11,6 +11,7 @@ mod words;
 
 use super::conditions::Expected as ExpectedQuirks;
 use crate::cluster::world::news::ClusterNews;
+use crate::cluster::world::plan::ClusterPlan;
 use invariants::{Breach, Invariants};
 use keys::Keys;
 use words::{gave_up, halted};
@@ -23,7 +24,7 @@ use crate::cluster::world::now::{group_online, is_wanted, name_of, resource};
 use crate::cluster::world::{ClusterSite, ClusterWorld};
 use crate::cluster::{ClusterError, GroupId, NodeId, Observation, ResourceId, ResourceState};
 use crate::measure::{ExpectationResult, Expected, Verdict};
-use crate::scenario::{Audience, ClusterPlan, HostRef, Plan, Witness};
+use crate::scenario::{Audience, HostRef, Plan, Witness};
 use crate::sim::shared::Violation;
 use crate::sim::{Happening, What, World};
 use std::sync::Arc;
@@ -84,7 +85,7 @@ pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     let names = |cluster: &ClusterPlan| {
         cluster.hosts.iter().map(|host| plan.hosts[host.index()].name.clone()).collect()
     };
-    let sites = plan.clusters.iter().map(|c| SiteWatch::new(c, names(c))).collect();
+    let sites = plan.clusters().iter().map(|c| SiteWatch::new(c, names(c))).collect();
     Some(Box::new(ClusterWatch { plan: plan.clone(), nodes: nodes_of(plan)?, sites }))
 }
 
@@ -95,7 +96,7 @@ impl Witness for ClusterWatch {
         if let Some(&ClusterNews::Answer { request, error }) = happening.what.news() {
             return out.came_of(request, &|| Some(format!("refused: {}", ClusterError(error?))));
         }
-        let plan = &self.plan.clusters[site];
+        let plan = &self.plan.clusters()[site];
         let there = &world.clusters()[site];
         let watch = &mut self.sites[site];
         watch.invariants.happened(happening, node, (plan, &watch.names), there, world);
@@ -118,7 +119,7 @@ impl Witness for ClusterWatch {
         world: &World,
         out: &mut dyn Audience,
     ) -> Vec<ExpectationResult> {
-        let there = self.sites.iter_mut().zip(&self.plan.clusters).zip(world.clusters());
+        let there = self.sites.iter_mut().zip(self.plan.clusters()).zip(world.clusters());
         for ((watch, plan), site) in there {
             watch.invariants.end(at, (plan, &watch.names), site, world);
             watch.keys.end(at);
@@ -134,7 +135,7 @@ impl Witness for ClusterWatch {
 
     fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
         let (site, _) = self.nodes[happening.host.0 as usize]?;
-        Some(words::cause(happening.what.news()?, host, &self.plan.clusters[site].config))
+        Some(words::cause(happening.what.news()?, host, &self.plan.clusters()[site].config))
     }
 
     fn shows_registry(&self, host: HostRef) -> bool {
@@ -157,7 +158,7 @@ impl ClusterWatch {
                 if breach.quirk.is_some_and(|quirk| self.is_expected(index, quirk)) {
                     continue;
                 }
-                let name = format!("{}: {}", self.plan.clusters[index].name, breach.name);
+                let name = format!("{}: {}", self.plan.clusters()[index].name, breach.name);
                 if results.iter().any(|result| result.name == name) {
                     continue;
                 }

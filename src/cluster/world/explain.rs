@@ -1,24 +1,21 @@
 //! Clusters as they are set up, in words: nodes, networks, disks, then group by group what is in it.
 
-use super::Row;
-use super::amounts::{drawn, plural, size, time};
-use super::cluster::start_switches;
-use super::hosts::changes;
-use super::words::Words;
+use super::plan::{ClusterPlan, ClusterRef};
 use crate::cluster::{
-    ClusterConfig, ClusterVersion, Failback, GroupId, NetworkRole, NodeId, QuorumKind,
-    ResourceConfig, ResourceKind, RestartAction,
+    ClusterConfig, ClusterProfile, ClusterVersion, DiskId, FAILOVER_PERIOD, FAILOVER_THRESHOLD,
+    Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
+    RestartAction, StartSwitches,
 };
-use crate::cluster::{FAILOVER_PERIOD, FAILOVER_THRESHOLD};
-use crate::scenario::cluster::ClusterPlan;
-use crate::scenario::program::{ProgramPlan, WriteData};
+use crate::scenario::amounts::{drawn, plural, size, time};
+use crate::scenario::{Row, Words, changes};
+use crate::wins::world::explain::server_lines;
 
 /// One row for each cluster.
 pub(super) fn clusters(words: &Words<'_>) -> Vec<Row> {
-    let rows = words.plan.clusters.iter();
+    let rows = words.plan.clusters().iter();
     rows.map(|cluster| {
         let config = &cluster.config;
-        let mut lines = vec![format!("{}, called {}", version(config), config.name)];
+        let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
         let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
         lines.push(format!("nodes {}", nodes.join(", ")));
         let networks: Vec<String> =
@@ -44,7 +41,7 @@ pub(super) fn clusters(words: &Words<'_>) -> Vec<Row> {
 /// One row for each group.
 pub(super) fn groups(words: &Words<'_>) -> Vec<Row> {
     let mut rows = Vec::new();
-    for cluster in &words.plan.clusters {
+    for cluster in words.plan.clusters() {
         let config = &cluster.config;
         for (place, group) in config.groups.iter().enumerate() {
             let id = GroupId(place as u16);
@@ -75,7 +72,7 @@ pub(super) fn groups(words: &Words<'_>) -> Vec<Row> {
             }
             let mut lines = vec![policy.join(", ")];
             lines.extend(own.iter().map(|resource| one_resource(words, cluster, resource)));
-            let name = match words.plan.clusters.len() {
+            let name = match words.plan.clusters().len() {
                 1 => group.name.clone(),
                 _ => format!("{}/{}", cluster.name, group.name),
             };
@@ -83,71 +80,6 @@ pub(super) fn groups(words: &Words<'_>) -> Vec<Row> {
         }
     }
     rows
-}
-
-/// One row for each invented service.
-pub(super) fn services(words: &Words<'_>) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for group in &words.plan.groups {
-        for program in &group.programs {
-            rows.push(vec![program.name.clone(), group.template.clone(), behaviour(program)]);
-        }
-    }
-    rows.dedup();
-    rows
-}
-
-fn behaviour(program: &ProgramPlan) -> String {
-    let start = if program.automatic { "starts with its host" } else { "starts when told" };
-    let mut lines = vec![format!(
-        "{start}, in {}; stops in {}",
-        drawn(program.starts_in),
-        drawn(program.stops_in)
-    )];
-    if !program.start_fails.is_never() {
-        lines.push(format!("{} of its starts fail", super::amounts::odds(program.start_fails)));
-    }
-    if let Some(every) = program.crashes_every {
-        lines.push(format!("crashes after {} on average", time(every)));
-    }
-    for need in &program.needs {
-        let data = need.data.as_ref();
-        let data = data.map_or(String::new(), |d| format!(" = {}", super::cluster::data_of(d)));
-        lines.push(format!("needs {}\\{}{data}", need.key, need.value));
-    }
-    let place = if program.cluster_aware { "the cluster registry" } else { "the registry" };
-    for write in &program.writes {
-        let data = match &write.data {
-            WriteData::Fixed(data) => super::cluster::data_of(data),
-            WriteData::Count => "one more".to_string(),
-        };
-        let every = drawn(write.every);
-        lines.push(format!(
-            "writes {}\\{} = {data} to {place} every {every}",
-            write.key, write.value
-        ));
-    }
-    for file in &program.files {
-        lines.push(format!("writes the file {} every {}", file.path, drawn(file.every)));
-    }
-    if !program.keeps_open.is_empty() {
-        let keys: Vec<String> = program.keeps_open.iter().map(|k| k.to_string()).collect();
-        let leaks = if program.leaks_handles { ", also when stopped" } else { "" };
-        lines.push(format!("keeps open {}{leaks}", keys.join(", ")));
-    }
-    lines.join("\n")
-}
-
-fn version(config: &ClusterConfig) -> String {
-    let word = match config.profile.version {
-        ClusterVersion::Nt40 => "NT 4.0",
-        ClusterVersion::W2k => "Windows 2000",
-        ClusterVersion::W2k3 => "Server 2003",
-    };
-    match config.profile.service_pack {
-        0 => word.to_string(),
-        sp => format!("{word} SP{sp}"),
-    }
 }
 
 fn role(role: NetworkRole) -> &'static str {
@@ -203,9 +135,7 @@ fn one_resource(words: &Words<'_>, cluster: &ClusterPlan, resource: &ResourceCon
         RestartAction::AffectGroup => {}
     }
     if let (ResourceKind::Wins { .. }, Some(wins)) = (&resource.kind, &cluster.wins) {
-        let mut lines = Vec::new();
-        super::hosts::service(words, wins, &mut lines);
-        lines.iter().for_each(|line| text.push_str(&format!("; {line}")));
+        server_lines(words, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
     }
     if resource.separate_monitor {
         text.push_str("; a monitor of its own");
@@ -245,5 +175,70 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
         ResourceKind::Dhcp { database_path, backup_path } => {
             format!("DHCP, database in {database_path}, backups in {backup_path}")
         }
+    }
+}
+
+impl Words<'_> {
+    /// The host that is this node.
+    pub(crate) fn node(&self, cluster: &ClusterPlan, node: NodeId) -> &str {
+        let place = usize::from(node.0).wrapping_sub(1);
+        cluster.hosts.get(place).map_or("?", |host| self.host(*host))
+    }
+
+    pub(crate) fn quorum_of(&self, cluster: ClusterRef) -> String {
+        match self.plan.clusters().len() {
+            1 => "the quorum".to_string(),
+            _ => format!("the quorum of {}", self.plan.cluster(cluster).name),
+        }
+    }
+
+    pub(crate) fn group(&self, cluster: ClusterRef, group: GroupId) -> String {
+        let groups = &self.plan.cluster(cluster).config.groups;
+        let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
+        match name {
+            "Cluster Group" => "the Cluster Group".to_string(),
+            _ => format!("group {name}"),
+        }
+    }
+
+    pub(crate) fn resource(&self, cluster: ClusterRef, resource: ResourceId) -> String {
+        let resources = &self.plan.cluster(cluster).config.resources;
+        let name = resources.get(usize::from(resource.0)).map_or("?", |r| r.name.as_str());
+        format!("resource {name}")
+    }
+
+    pub(crate) fn disks(&self, cluster: ClusterRef, disks: &[DiskId]) -> String {
+        let all = &self.plan.cluster(cluster).config.disks;
+        let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
+        let names: Vec<&str> = disks.iter().map(name).collect();
+        format!("disk {}", names.join(", "))
+    }
+}
+
+pub(crate) fn start_switches(switches: &StartSwitches) -> String {
+    let words = [
+        (switches.fix_quorum, "fixquorum"),
+        (switches.no_quorum_logging, "noquorumlogging"),
+        (switches.reset_quorum_log, "resetquorumlog"),
+        (switches.force_quorum.is_some(), "forcequorum"),
+    ];
+    words.iter().filter(|(on, _)| *on).map(|(_, word)| *word).collect::<Vec<_>>().join(", ")
+}
+
+/// A version and its service pack: `NT 4.0 SP6`.
+pub(super) fn in_words(profile: &ClusterProfile) -> String {
+    let version = version_word(profile.version);
+    match profile.service_pack {
+        0 => version.to_string(),
+        sp => format!("{version} SP{sp}"),
+    }
+}
+
+/// A version: `NT 4.0`.
+pub(super) fn version_word(version: ClusterVersion) -> &'static str {
+    match version {
+        ClusterVersion::Nt40 => "NT 4.0",
+        ClusterVersion::W2k => "Windows 2000",
+        ClusterVersion::W2k3 => "Server 2003",
     }
 }

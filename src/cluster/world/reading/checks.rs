@@ -1,14 +1,13 @@
 //! What the parts of a cluster must be together: quorum, dependencies, owners, paths, services.
 
 use super::Draft;
-use super::profile::in_words;
+use crate::cluster::world::explain::in_words;
 use crate::cluster::{
     ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
 };
+use crate::scenario::Build;
 use crate::scenario::diagnose::{Mistake, nearest};
 use crate::scenario::document::{Node, Span, Table};
-use crate::scenario::lower::Build;
-use crate::scenario::plan::HostRef;
 
 impl Build<'_> {
     /// What decides who is the cluster.
@@ -307,27 +306,6 @@ impl Build<'_> {
                 return;
             }
         }
-    }
-
-    /// Whether a host has an invented service; complains if not.
-    pub(crate) fn has_program(&mut self, host: HostRef, program: &str, span: Span) -> bool {
-        let programs = &self.plan.group_of(host).programs;
-        if programs.iter().any(|p| p.name.eq_ignore_ascii_case(program)) {
-            return true;
-        }
-        let name = &self.plan.hosts[host.index()].name;
-        let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
-        let mistake = Mistake::new(span, format!("host `{name}` has no service `{program}`"));
-        let mistake = mistake.suggest(nearest(program, known.iter().copied()));
-        let template = &self.plan.group_of(host).template;
-        let write = format!("[host.\"{template}\".service.{program}]");
-        self.out.add(match known.is_empty() {
-            true => {
-                mistake.note(format!("it must be installed on every node that can run it: {write}"))
-            }
-            false => mistake.note(format!("services there: {}", known.join(", "))),
-        });
-        false
     }
 
     /// Types of which a cluster has one.

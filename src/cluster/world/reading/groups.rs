@@ -5,8 +5,7 @@ use crate::cluster::{Failback, GroupConfig, GroupId, ResourceId};
 use crate::measure::definition::slug;
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::{Entry, Node, Table};
-use crate::scenario::lower::Build;
-use crate::scenario::values;
+use crate::scenario::{Build, values};
 use std::collections::BTreeMap;
 
 /// Groups and resources one cluster may have here: far beyond every product, well within their numbers.

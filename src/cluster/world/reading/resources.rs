@@ -1,8 +1,9 @@
 //! Resources, one by one: what each is, its timers, its keys, whom it depends on.
 
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
-use super::profile::{in_words, version_word};
 use super::{Draft, DraftResource};
+use crate::cluster::world::explain::{in_words, version_word};
+use crate::cluster::world::grammar::RESOURCE_PROPERTIES;
 use crate::cluster::{
     ClusterVersion, DiskId, NetworkId, NetworkRole, ResourceConfig, ResourceId, ResourceKind,
     RestartAction,
@@ -11,12 +12,8 @@ use crate::registry::KeyPath;
 use crate::registry::services::{dhcp, wins};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::{Node, Span, Table};
-use crate::scenario::language::RESOURCE_PROPERTIES;
-use crate::scenario::lower::Build;
-use crate::scenario::lower::hosts::fresh_wins;
-use crate::scenario::lower::names::in_capitals;
-use crate::scenario::plan::{HostProfile, WinsPlan};
-use crate::scenario::values;
+use crate::scenario::{Build, HostProfile, in_capitals, values};
+use crate::wins::world::plan::{WinsPlan, fresh_wins};
 use std::net::Ipv4Addr;
 
 /// A type, the keys it must have, and those it may have.

@@ -1,9 +1,10 @@
 //! The keys of clusters: nodes, networks, disks, groups, resources, and what their version does.
 
-use super::Kind::*;
-use super::hosts::{DISK_PARAMETERS, WINS};
-use super::{Key, Spec, key, must, spec};
-use crate::protocols::CLUSTER_PARAMETERS;
+use super::words::PARAMETERS;
+use crate::scenario::grammar::Kind::*;
+use crate::scenario::grammar::{Brought, Key, Spec, key, must, spec};
+use crate::scenario::language::DISK_PARAMETERS;
+use crate::wins::world::words::SERVER;
 
 /// Versions a cluster can behave like.
 pub const CLUSTER_PROFILES: &[&str] = &[
@@ -27,8 +28,19 @@ const TYPES: &[&str] = &[
     "dns",
 ];
 
-pub(super) static CLUSTER: Spec = Spec {
-    more: CLUSTER_PARAMETERS.keys,
+/// What clusters add to the language.
+pub(super) static KEYS: &[Brought] = &[
+    Brought {
+        to: "a scenario",
+        behind: "router",
+        keys: &[key("cluster", Named("cluster", &Table(&CLUSTER)), "Clusters.")],
+    },
+    Brought { to: "a service", behind: "", keys: &[key("cluster_aware", Switch, AWARE_DOC)] },
+];
+const AWARE_DOC: &str = "Whether its keys are in the cluster registry. Default false.";
+
+static CLUSTER: Spec = Spec {
+    more: PARAMETERS.keys,
     ..spec(
         "a cluster",
         &[
@@ -132,13 +144,8 @@ pub const RESOURCE_PROPERTIES: &[Key] = &[
     key("path", Text, "The folder of a file-share."),
     key("database_path", Text, "Where wins or dhcp keep their database, such as F:\\wins\\."),
     key("backup_path", Text, "Where their backups go, such as F:\\wins\\backup\\."),
-    key("server", Table(&WINS), "How the server of a wins resource is set up."),
+    key("server", Table(&SERVER), "How the server of a wins resource is set up."),
 ];
 
 pub(super) static RESOURCE: Spec =
     Spec { more: RESOURCE_PROPERTIES, ..spec("a resource", RESOURCE_KEYS) };
-
-/// What a value of the registry can be written as, in words.
-pub const DATA: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
-/// What the rarer kinds are written as.
-pub const RARE_DATA: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \"REG_NONE\", hex = \"0a ff\" }";

@@ -2,19 +2,19 @@
 
 use super::refs::group_key;
 use crate::cluster::ResourceKind;
+use crate::cluster::world::plan::ClusterPlan;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Table};
-use crate::scenario::lower::Build;
-use crate::scenario::plan::HostRef;
+use crate::scenario::document::Table;
+use crate::scenario::{Build, HostRef, WorldPlan};
 use std::net::Ipv4Addr;
 
 impl<'a> Build<'a> {
     /// Partners, parameters and mappings of each cluster's WINS server.
-    pub(in crate::scenario::lower) fn clustered_servers(&mut self) {
+    pub(crate) fn clustered_servers(&mut self) {
         for (place, table) in self.wins_tables() {
-            let cluster = &self.plan.clusters[place];
+            let cluster = &self.plan.clusters()[place];
             let nodes = cluster.hosts.clone();
-            let own = nodes.iter().find(|h| self.plan.group_of(**h).wins.is_some());
+            let own = nodes.iter().find(|h| self.plan.own_wins(**h).is_some());
             if let Some((host, node)) = own.copied().zip(table.get("type")) {
                 let name = &self.plan.hosts[host.index()].name;
                 let message = format!("node `{name}` runs a WINS server of its own");
@@ -22,19 +22,17 @@ impl<'a> Build<'a> {
                 self.out.add(mistake.hint("a machine runs one: that of the cluster, or its own"));
                 continue;
             }
-            let server = table.get("server").and_then(Node::table);
             let (Some(fresh), Some(&first)) = (cluster.wins.clone(), nodes.first()) else {
                 continue;
             };
             // Without a table the registries may say something all the same.
-            let plain = Table::default();
             let mut at_nodes = Vec::new();
             for node in nodes {
                 let mut wins = fresh.clone();
-                self.server([first, node], &mut wins, server.unwrap_or(&plain));
+                self.server([first, node], &mut wins, table.inner("server"));
                 at_nodes.push(wins);
             }
-            let cluster = &mut self.plan.clusters[place];
+            let cluster = &mut self.plan.parts.of_mut::<ClusterPlan>()[place];
             // Who set the server up did it where its group is to be.
             let group =
                 cluster.wins_resource().map(|id| cluster.config.resources[usize::from(id.0)].group);
@@ -45,30 +43,42 @@ impl<'a> Build<'a> {
         }
     }
 
+    /// What these servers are told without effect.
+    pub(crate) fn idle_at_clusters(&mut self) {
+        for (place, table) in self.wins_tables() {
+            let cluster = &self.plan.clusters()[place];
+            let stays = !self.changes(&format!("cluster.{}", cluster.name));
+            if let Some(&host) = cluster.hosts.first().filter(|_| stays) {
+                self.idle_at_server(host, table.inner("server"));
+            }
+        }
+    }
+
     /// The tables of WINS resources, each with the place of its cluster.
-    pub(in crate::scenario::lower) fn wins_tables(&self) -> Vec<(usize, &'a Table)> {
+    pub(crate) fn wins_tables(&self) -> Vec<(usize, &'a Table)> {
         let clusters = self.named("cluster").iter().filter_map(|entry| entry.node.table());
         let mut found = Vec::new();
         for (place, cluster) in clusters.enumerate() {
-            let groups = cluster.get("group").and_then(Node::table);
-            let groups = groups.map_or(&[] as &[_], |table| table.entries.as_slice());
-            let lists = groups.iter().filter_map(|g| g.node.table()?.get("resource")?.table());
-            let resources = lists.flat_map(|list| &list.entries).filter_map(|r| r.node.table());
-            let wins = resources.filter(|table| table.text("type") == Some("wins"));
+            let wins =
+                super::resource_tables(cluster).filter(|table| table.text("type") == Some("wins"));
             found.extend(wins.map(|table| (place, table)));
         }
         // A second one in a cluster has been reported, and a refused one is no server.
         found.dedup_by_key(|(place, _)| *place);
-        found.retain(|(place, _)| self.plan.clusters.get(*place).is_some_and(|c| c.wins.is_some()));
+        found.retain(|(place, _)| {
+            self.plan.clusters().get(*place).is_some_and(|c| c.wins.is_some())
+        });
         found
     }
+}
 
+impl WorldPlan {
     /// The clustered WINS server that a text names: by its address, a network name of its group, its group
     /// or its resource, the latter two with the cluster in front if need be.
-    pub(in crate::scenario::lower) fn clustered_server(&self, text: &str) -> Option<HostRef> {
+    pub(crate) fn clustered_server(&self, text: &str) -> Option<HostRef> {
         let text = text.trim();
         let address = text.parse::<Ipv4Addr>().ok();
-        let all = self.plan.clusters.iter().filter(|cluster| cluster.wins.is_some());
+        let all = self.clusters().iter().filter(|cluster| cluster.wins.is_some());
         let mut fitting = all.filter(|cluster| {
             let Some(id) = cluster.wins_resource() else { return false };
             let resources = &cluster.config.resources;

@@ -11,19 +11,18 @@ mod refs;
 mod resources;
 mod servers;
 
-use super::Build;
-use super::names::in_capitals;
+use super::CLUSTER_KEY;
+use super::explain::in_words;
+use super::plan::{ClusterPlan, SharedDiskPlan};
 use crate::base::SimDuration;
 use crate::cluster::{
     ClusterConfig, ClusterProfile, DiskConfig, DiskId, GroupId, NetworkConfig, NetworkId,
     NetworkRole, NodeConfig, NodeId, NodeSet, QuorumKind, ResourceId, StartSwitches,
 };
-use crate::scenario::cluster::{ClusterPlan, SharedDiskPlan};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::{Entry, Node, Span, Table};
 use crate::scenario::language::DISK_PARAMETERS;
-use crate::scenario::plan::{DurationRange, HostRef};
-use crate::scenario::values;
+use crate::scenario::{Build, DurationRange, HostRef, in_capitals, values};
 use crate::sim::disk::DiskParams;
 use crate::wire::{NetbiosName, Suffix};
 
@@ -75,7 +74,31 @@ impl Build<'_> {
             self.quorum(&mut draft);
             self.check_cluster(&draft);
             self.start_switches(&mut draft);
-            self.plan.clusters.push(draft.plan);
+            self.mark_nodes(&draft.plan);
+            self.plan.parts.of_mut().push(draft.plan);
+        }
+        for (host, table) in self.first_hosts() {
+            let group = self.plan.hosts[host.index()].group;
+            for program in &mut self.plan.groups[group.index()].programs {
+                // What it writes goes through the cluster's own registry, where changes reach every node.
+                if table.inner("service").inner(&program.name).is_on("cluster_aware") {
+                    program.hive = Some(CLUSTER_KEY);
+                }
+            }
+        }
+    }
+
+    /// What it means for a host to be a node. NetBT is not bound where an adapter only joins it to the other
+    /// nodes, as Microsoft advises: clients could not reach such an address (Q193890, Q258750).
+    fn mark_nodes(&mut self, cluster: &ClusterPlan) {
+        for host in &cluster.hosts {
+            let own = &mut self.plan.hosts[host.index()];
+            own.needs_registry = true;
+            own.has_server |= cluster.wins.is_some();
+            for (subnet, network) in cluster.subnets.iter().zip(&cluster.config.networks) {
+                let there = own.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
+                there.for_each(|adapter| adapter.bound = network.role != NetworkRole::Internal);
+            }
         }
     }
 
@@ -83,11 +106,7 @@ impl Build<'_> {
     pub(super) fn reserve_virtual_addresses(&mut self) {
         for entry in self.named("cluster") {
             let Some(table) = entry.node.table() else { continue };
-            let groups =
-                table.get("group").and_then(Node::table).map_or(&[] as &[_], |t| &t.entries);
-            let lists = groups.iter().filter_map(|g| g.node.table()?.get("resource")?.table());
-            let resources = lists.flat_map(|t| &t.entries).filter_map(|r| r.node.table());
-            for table in resources.chain([table]) {
+            for table in resource_tables(table).chain([table]) {
                 self.reserved.extend(table.parse("address", values::address));
             }
         }
@@ -137,7 +156,7 @@ impl Build<'_> {
             let Some(text) = item.text() else { continue };
             for host in self.select(text, item.span).unwrap_or_default() {
                 let name = self.plan.hosts[host.index()].name.clone();
-                let other = self.plan.clusters.iter().find(|c| c.hosts.contains(&host));
+                let other = self.plan.cluster_of(host);
                 if let Some(other) = other {
                     let message = format!("host `{name}` is a node of cluster `{}`", other.name);
                     self.out.add(Mistake::new(item.span, message).hint("a host is in one cluster"));
@@ -165,7 +184,7 @@ impl Build<'_> {
             (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
         let Some(node) = draft.table.get("nodes") else { return };
         if count > most && !draft.table.switch("study").unwrap_or(false) {
-            let version = profile::in_words(&draft.plan.config.profile);
+            let version = in_words(&draft.plan.config.profile);
             let message = format!("{count} nodes are more than {version} supports");
             let mistake = Mistake::new(node.span, message).hint(format!("{most} at most"));
             self.out.add(mistake.note("for a study of larger clusters, add study = true"));
@@ -388,4 +407,10 @@ impl Draft<'_> {
     fn resource_name(&self, id: ResourceId) -> &str {
         &self.config().resources[usize::from(id.0)].name
     }
+}
+
+/// The tables of all resources in that of a cluster.
+fn resource_tables(cluster: &Table) -> impl Iterator<Item = &Table> {
+    let groups = cluster.inner("group").entries.iter().filter_map(|group| group.node.table());
+    groups.flat_map(|group| &group.inner("resource").entries).filter_map(|own| own.node.table())
 }

@@ -4,15 +4,12 @@
 //! This is what a file promises, not what is so at a moment: a run looks at what its hosts really hold. What
 //! nobody is found for here nobody ever holds.
 
-use super::cluster::ClusterRef;
-use super::facts::{Boots, GivenUp, LookedUp, Named};
-use super::lower::Build;
-use super::plan::{Boot, HostPlan, HostRef, NbtRole, Plan, StaticFile};
 use crate::base::SimTime;
 use crate::cluster::ResourceId;
-use crate::nbt::{Identity, NameKind, Role};
-use crate::wins::{StaticMapping, StaticType, WinsVersion, parse_lmhosts};
-use crate::wire::{NameError, NetbiosName, Suffix};
+use crate::cluster::world::plan::ClusterRef;
+use crate::nbt::NameKind;
+use crate::scenario::{Boot, Boots, HostRef, Plan};
+use crate::wire::NetbiosName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -27,6 +24,15 @@ pub struct LookupTarget {
     /// is the right answer.
     pub resource: Option<(ClusterRef, ResourceId)>,
 }
+
+/// Names are looked up.
+pub struct LooksUp(pub Vec<LookupTarget>);
+
+/// A name comes to a host, or to an address by hand; the switch says whether it is a group's.
+pub struct Named(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
+
+/// Somebody deletes a record or gives the name up.
+pub struct GivenUp(pub NetbiosName);
 
 /// Who may hold one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -57,34 +63,9 @@ impl Holders {
 type Tell<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)>) + 'a;
 
 impl Plan {
-    /// Who a host is on the net.
-    ///
-    /// # Errors
-    /// Its computer name or its domain is no NetBIOS name, which the loader has excluded.
-    pub fn identity(&self, host: &HostPlan) -> Result<Identity, NameError> {
-        let nbt = self.groups[host.group.index()].nbt.as_ref();
-        let domain = nbt.and_then(|nbt| nbt.domain);
-        let domain = domain.map_or("WORKGROUP", |d| self.domains[d.index()].netbios.as_str());
-        let role = match nbt.map(|nbt| nbt.role) {
-            None | Some(NbtRole::Workstation) => Role::Workstation,
-            Some(NbtRole::Server) => Role::Server,
-            Some(NbtRole::Bdc) => Role::BackupController,
-            Some(NbtRole::Pdc) => Role::PrimaryController,
-        };
-        let kind = |group| if group { NameKind::Group } else { NameKind::Unique };
-        Ok(Identity {
-            computer: NetbiosName::new(&host.computer, Suffix::WORKSTATION)?,
-            domain: NetbiosName::new(domain, Suffix::WORKSTATION)?,
-            user: host.user,
-            role,
-            local_master: nbt.is_some_and(|nbt| nbt.local_master),
-            extra: host.extra_names.iter().map(|own| (own.name, kind(own.group))).collect(),
-        })
-    }
-
     /// Every name that somebody looks up.
     pub fn looked_up(&self) -> impl Iterator<Item = &LookupTarget> {
-        self.facts::<LookedUp>().flat_map(|(_, looked_up)| &looked_up.0)
+        self.facts::<LooksUp>().flat_map(|(_, looked_up)| &looked_up.0)
     }
 
     /// Whether a name in the file has a letter whose byte depends on the code page.
@@ -138,20 +119,18 @@ impl Plan {
         let booted: BTreeSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in (0u32..).map(HostRef).zip(&self.hosts) {
-            if self.group_of(host).nbt.is_none()
-                || plan.boot == Boot::Off && !booted.contains(&host)
-            {
+            if self.nbt_of(host).is_none() || plan.boot == Boot::Off && !booted.contains(&host) {
                 continue;
             }
-            let names = self.identity(plan).map(|identity| identity.startup_names());
+            let names = self.identity(host).map(|identity| identity.startup_names());
             for own in names.into_iter().flatten() {
                 tell(own.name, own.kind == NameKind::Group, Ok(host));
             }
         }
-        for wins in self.wins_servers().filter_map(|server| self.wins_of(server)) {
-            let version = wins.profile.version;
-            let mappings = wins.statics.iter().flat_map(|s| given(&s.mapping(), version));
-            let files = wins.static_files.iter().flat_map(|file| given_by(file, version));
+        for server in self.wins_servers() {
+            let Some(wins) = self.wins_of(server) else { continue };
+            let mappings = wins.statics.iter().flat_map(|one| self.names_given(server, one));
+            let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
             for Named(name, group, by) in mappings.chain(files) {
                 tell(name, group, by.map_err(|address| (address, SimTime::ZERO)));
             }
@@ -160,42 +139,4 @@ impl Plan {
             tell(*name, *group, by.map_err(|address| (address, at)));
         }
     }
-
-    fn version_of(&self, server: HostRef) -> WinsVersion {
-        self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version)
-    }
-}
-
-impl Build<'_> {
-    /// The names that a static mapping gives to addresses at a server.
-    pub(crate) fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Named> {
-        given(mapping, self.plan.version_of(server))
-    }
-
-    /// The same of all mappings of an LMHOSTS file.
-    pub(crate) fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Named> {
-        given_by(file, self.plan.version_of(server))
-    }
-}
-
-fn given(mapping: &StaticMapping, version: WinsVersion) -> Vec<Named> {
-    let several = !matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
-    // Of a normal group no member is kept: it is answered with a broadcast (Q130232).
-    let broadcast = [Ipv4Addr::BROADCAST];
-    let addresses = match mapping.kind {
-        StaticType::Group => &broadcast[..],
-        _ => &mapping.addresses,
-    };
-    let each = |name| addresses.iter().map(move |&address| Named(name, several, Err(address)));
-    mapping.names(version).flat_map(each).collect()
-}
-
-fn given_by(file: &StaticFile, version: WinsVersion) -> Vec<Named> {
-    // A file that cannot be imported has been reported.
-    let entries = parse_lmhosts(&file.text).map(|(entries, _)| entries).unwrap_or_default();
-    let mappings = entries.into_iter().map(|entry| StaticMapping {
-        exact: entry.exact,
-        ..StaticMapping::new(entry.name, entry.kind, vec![entry.address])
-    });
-    mappings.flat_map(|mapping| given(&mapping, version)).collect()
 }

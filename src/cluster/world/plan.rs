@@ -3,17 +3,18 @@
 //! A cluster is lowered to what its nodes are started with ([`ClusterConfig`]); numbers of nodes, networks,
 //! disks, groups and resources are those of that configuration. What is said in words about whoever holds
 //! something at that moment (the owner of the quorum, of a group) is left to the run: see
-//! [`Choose`](super::Choose).
+//! [`Choose`](crate::scenario::Choose).
 
-use super::plan::{Changed, DurationRange, HostRef, SubnetRef, WinsPlan, index_type};
 use crate::base::SimDuration;
 use crate::cluster::{ClusterConfig, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
+use crate::scenario::{Changed, DurationRange, HostRef, SubnetRef, WorldPlan, index_type};
 use crate::sim::disk::DiskParams;
+use crate::wins::world::plan::WinsPlan;
 use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
 
 index_type!(
-    /// An index into [`Plan::clusters`](super::Plan::clusters).
+    /// An index into [`WorldPlan::clusters`].
     ClusterRef
 );
 
@@ -42,6 +43,23 @@ pub struct ClusterPlan {
     pub wins_at_nodes: Vec<WinsPlan>,
     /// Parameters of the profile that the file changes, in the order of the file.
     pub changed: Vec<Changed>,
+}
+
+impl WorldPlan {
+    /// Clusters.
+    pub fn clusters(&self) -> &[ClusterPlan] {
+        self.parts.of()
+    }
+
+    /// One of them.
+    pub fn cluster(&self, cluster: ClusterRef) -> &ClusterPlan {
+        &self.clusters()[cluster.index()]
+    }
+
+    /// The cluster that a host is a node of.
+    pub fn cluster_of(&self, host: HostRef) -> Option<&ClusterPlan> {
+        self.clusters().iter().find(|cluster| cluster.hosts.contains(&host))
+    }
 }
 
 impl ClusterPlan {

@@ -1,26 +1,25 @@
-//! What loads and runs, but is documented to hurt: each remark names the article that tells of it.
+//! What loads and runs, but is documented to hurt: each remark names the article that tells of it. And what
+//! servers are told without effect.
 
-use super::Build;
-use crate::nbt::NameKind;
+use super::plan::{NewPartners, WinsPlan};
+use crate::nbt::world::promised::Named;
+use crate::nbt::{NameKind, Role};
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::Span;
-use crate::scenario::facts::Named;
-use crate::scenario::plan::{GroupRef, HostRef, NbtRole, StaticKind, WinsPlan};
-use crate::wins::MEMBERS_MAX;
+use crate::scenario::document::{Span, Table};
+use crate::scenario::{Build, HostRef};
+use crate::wins::{MEMBERS_MAX, StaticType};
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Build<'_> {
     /// Remarks on the finished plan.
-    pub(super) fn known_harm(&mut self) {
+    pub(crate) fn remarks_on_servers(&mut self) {
+        for (host, table) in self.unchanging_hosts() {
+            self.idle_at_server(host, table.inner("wins"));
+        }
         self.members_beyond_the_list();
-        for index in 0..self.plan.groups.len() {
-            let group = GroupRef(index as u32);
-            let mut hosts = (0..self.plan.hosts.len() as u32).map(HostRef);
-            let Some(host) = hosts.find(|h| self.plan.hosts[h.index()].group == group) else {
-                continue;
-            };
-            let Some(wins) = self.plan.groups[index].wins.clone() else { continue };
+        for (host, _) in self.first_hosts() {
+            let Some(wins) = self.plan.own_wins(host).cloned() else { continue };
             self.harm_of_partners(host, &wins);
             self.harm_of_statics(host, &wins);
             self.harm_of_own_server(host);
@@ -28,16 +27,37 @@ impl Build<'_> {
         }
     }
 
+    /// What a server is told of partners that it does not have.
+    pub(crate) fn idle_at_server(&mut self, host: HostRef, table: &Table) {
+        let Some(wins) = self.plan.wins_of(host) else { return };
+        let all = !table.items("partners").is_empty();
+        // An entry with a value of its own does not need the one for all.
+        let lacks = |list: &str, key: &str| {
+            let mut entries = table.items(list).iter();
+            entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
+        };
+        let later = self.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
+        let some = later
+            || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
+            || !wins.profile.only_configured_partners;
+        let keys = [
+            ("pull_interval", all || lacks("pull_from", "interval"), "no pull partner goes by it"),
+            (
+                "push_after_changes",
+                all || lacks("push_to", "after_changes"),
+                "no push partner goes by it",
+            ),
+            ("pull_retries", some, "the server has no partners"),
+            ("persona_non_grata", some, "the server has no partners"),
+            ("persistent_associations", some, "the server has no partners"),
+        ];
+        let idle = keys.into_iter().filter(|(_, used, _)| !used);
+        idle.for_each(|(key, _, why)| self.no_effect(table, key, why));
+    }
+
     fn remark_on(&mut self, span: Span, message: String, hint: &str, article: &str) {
         let source = format!("{article} tells what comes of it");
         self.out.remark(Mistake::new(span, message).hint(hint).note(source));
-    }
-
-    /// Where the entry of a host stands.
-    fn entry_of(&self, host: HostRef) -> Span {
-        let group = self.plan.hosts[host.index()].group;
-        let entry = self.group_entries.get(group.index()).copied().unwrap_or_default();
-        self.named("host").get(entry).map_or(Span::default(), |entry| entry.key_span)
     }
 
     /// The list of a group with suffix 1C holds 25 addresses, a domain's controllers or others; which members
@@ -50,11 +70,11 @@ impl Build<'_> {
             }
         };
         let registers = |host: HostRef| {
-            let nbt = self.plan.group_of(host).nbt.as_ref();
+            let nbt = self.plan.nbt_of(host);
             nbt.is_some_and(|nbt| !nbt.server_addresses.is_empty())
         };
-        for (host, plan) in (0u32..).map(HostRef).zip(&self.plan.hosts) {
-            let names = registers(host).then(|| self.plan.identity(plan).ok()).flatten();
+        for host in self.plan.host_refs() {
+            let names = registers(host).then(|| self.plan.identity(host).ok()).flatten();
             for own in names.iter().flat_map(|identity| identity.startup_names()) {
                 add(own.name, own.kind == NameKind::Group, host);
             }
@@ -66,8 +86,10 @@ impl Build<'_> {
         }
         for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
             let controls = |host: &HostRef| {
-                let nbt = self.plan.group_of(*host).nbt.as_ref();
-                nbt.is_some_and(|nbt| matches!(nbt.role, NbtRole::Bdc | NbtRole::Pdc))
+                let nbt = self.plan.nbt_of(*host);
+                nbt.is_some_and(|nbt| {
+                    matches!(nbt.role, Role::BackupController | Role::PrimaryController)
+                })
             };
             let what = if members.iter().all(controls) { "controllers" } else { "members" };
             let text = format!(
@@ -75,15 +97,15 @@ impl Build<'_> {
                 name.text(),
                 members.len()
             );
-            let span = self.entry_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
+            let span = self.span_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
             self.remark_on(span, text, "some will always be missing", "Q140064");
         }
     }
 
     fn harm_of_partners(&mut self, host: HostRef, wins: &WinsPlan) {
-        let span = self.entry_of(host);
+        let span = self.span_of(host);
         let own = self.plan.server_name(host);
-        let theirs = |other: HostRef| self.plan.group_of(other).wins.clone();
+        let theirs = |other: HostRef| self.plan.own_wins(other).cloned();
         let mut found = Vec::new();
         for pull in &wins.pull_from {
             let Some(partner) = theirs(pull.host) else { continue };
@@ -96,13 +118,13 @@ impl Build<'_> {
             let notified = partner
                 .push_to
                 .iter()
-                .any(|push| push.host == host && push.after_changes.is_some());
-            if pull.interval.is_none() && pull.at.is_none() && !notified {
+                .any(|push| push.host == host && push.how.update_count.is_some());
+            if pull.how.interval.is_none() && pull.how.first_at.is_none() && !notified {
                 let text = format!("{own} pulls from {other} without an interval");
                 found.push((text, "only when the service starts: give an interval", "Q147356"));
             }
             let lives = wins.profile.renewal_interval + wins.profile.extinction_interval;
-            if pull.interval.is_some_and(|interval| interval >= lives) {
+            if pull.how.interval.is_some_and(|interval| interval >= lives) {
                 let text = format!("{own} pulls from {other} more seldom than records come and go");
                 found.push((text, "pull far more often than names expire", "Q123171"));
             }
@@ -124,18 +146,18 @@ impl Build<'_> {
 
     /// A static mapping refuses the host that registers the same name by itself.
     fn harm_of_statics(&mut self, host: HostRef, wins: &WinsPlan) {
-        for mapping in wins.statics.iter().filter(|m| m.kind == StaticKind::Unique) {
+        for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
             let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
             let Some(&holder) = self.hosts_by_computer.get(&base) else { continue };
-            let registers = self.plan.group_of(holder).nbt.as_ref();
+            let registers = self.plan.nbt_of(holder);
             let registers = registers.is_some_and(|nbt| !nbt.server_addresses.is_empty());
-            let own = !mapping.suffix_given || mapping.name.suffix() == Suffix::SERVER;
+            let own = !mapping.exact || mapping.name.suffix() == Suffix::SERVER;
             if registers && own {
                 let server = self.plan.server_name(host);
                 let text =
                     format!("{base} is a static mapping at {server}, and registers by itself");
                 let hint = "refused as soon as its address changes: delete the mapping";
-                self.remark_on(self.entry_of(host), text, hint, "Q217199");
+                self.remark_on(self.span_of(host), text, hint, "Q217199");
             }
         }
     }
@@ -143,8 +165,7 @@ impl Build<'_> {
     /// What a server does on which of its adapters, and what of that is left out here.
     fn several_adapters(&mut self, host: HostRef, wins: &WinsPlan) {
         let own = &self.plan.hosts[host.index()];
-        let mut bound =
-            own.interfaces.iter().filter(|i| !self.plan.is_interconnect(host, i.subnet));
+        let mut bound = own.interfaces.iter().filter(|i| i.bound);
         let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
         let (name, first) = (&own.name, own.address);
         let profile = &wins.profile;
@@ -159,18 +180,18 @@ impl Build<'_> {
                 format!("{name} serves at {first} and {other}, but replicates from {first} alone");
             (text, "its partners know the first adapter; discovery goes out there too", "Q139380")
         };
-        self.remark_on(self.entry_of(host), text, hint, article);
+        self.remark_on(self.span_of(host), text, hint, article);
     }
 
     /// The names of a WINS host that uses other servers are split over them.
     fn harm_of_own_server(&mut self, host: HostRef) {
         let address = self.plan.hosts[host.index()].address;
-        let Some(nbt) = &self.plan.group_of(host).nbt else { return };
+        let Some(nbt) = self.plan.nbt_of(host) else { return };
         if nbt.server_addresses.iter().any(|server| *server != address) {
             let name = &self.plan.hosts[host.index()].name;
             let text = format!("{name} runs WINS and registers its own names elsewhere too");
             let hint = "it should name itself alone";
-            self.remark_on(self.entry_of(host), text, hint, "Q150737");
+            self.remark_on(self.span_of(host), text, hint, "Q150737");
         }
     }
 }

@@ -4,15 +4,15 @@
 //! front: `files/disk`, `mars/files/disk`.
 
 use super::CLUSTER_GROUP;
+use crate::cluster::world::now::{is_owned, owner_now};
+use crate::cluster::world::plan::{ClusterPlan, ClusterRef};
 use crate::cluster::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
-use crate::scenario::cluster::{ClusterPlan, ClusterRef};
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Node, Span};
-use crate::scenario::lower::Build;
-use crate::scenario::plan::HostRef;
-use crate::scenario::target::{Choose, HostTarget};
+use crate::scenario::document::{Node, Span, text_node};
+use crate::scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
 use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 /// Names listed in a message; of more, only as many as these are shown.
 const LISTED: usize = 24;
@@ -23,7 +23,7 @@ type Named<T> = Vec<(T, Vec<String>)>;
 impl Build<'_> {
     /// The cluster a value names; `true`, or nothing, stands for the only one.
     pub(crate) fn cluster_named(&mut self, node: Option<&Node>, span: Span) -> Option<ClusterRef> {
-        let names: Vec<&str> = self.plan.clusters.iter().map(|c| c.name.as_str()).collect();
+        let names: Vec<&str> = self.plan.clusters().iter().map(|c| c.name.as_str()).collect();
         let Some((text, span)) = node.and_then(|n| Some((n.text()?, n.span))) else {
             if names.len() == 1 {
                 return Some(ClusterRef(0));
@@ -59,7 +59,7 @@ impl Build<'_> {
         let text = text.trim();
         let mut found = Vec::new();
         let mut known = Vec::new();
-        for (place, cluster) in self.plan.clusters.iter().enumerate() {
+        for (place, cluster) in self.plan.clusters().iter().enumerate() {
             let inside = text.strip_prefix(cluster.name.as_str());
             let inside = inside.and_then(|rest| rest.strip_prefix('/'));
             for (id, names) in list(cluster) {
@@ -145,7 +145,7 @@ impl Build<'_> {
         host: HostRef,
         span: Span,
     ) -> Option<(ClusterRef, NodeId)> {
-        for (place, cluster) in self.plan.clusters.iter().enumerate() {
+        for (place, cluster) in self.plan.clusters().iter().enumerate() {
             if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
                 return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
             }
@@ -177,19 +177,10 @@ impl Build<'_> {
         cluster
     }
 
-    /// Every host that may be meant must have the service.
-    pub(crate) fn have_program(&mut self, hosts: &HostTarget, program: &str, span: Span) {
-        for &host in &hosts.hosts {
-            if !self.has_program(host, program, span) {
-                return;
-            }
-        }
-    }
-
     /// A node of this cluster.
     pub(crate) fn member(&mut self, cluster: ClusterRef, node: &Node) -> Option<NodeId> {
         let host = self.host(node)?;
-        let plan = self.plan.clusters[cluster.index()].clone();
+        let plan = self.plan.cluster(cluster).clone();
         self.node_of(&plan, host, node.span)
     }
 
@@ -201,14 +192,14 @@ impl Build<'_> {
 
     /// The address that goes with a virtual name: that of the first IP Address its resource depends on.
     pub(crate) fn virtual_address_of(&self, name: &NetbiosName) -> Option<Ipv4Addr> {
-        let clusters = &self.plan.clusters;
+        let clusters = self.plan.clusters();
         let mut names = clusters.iter().flat_map(|cluster| cluster.network_names());
         names.find(|(own, ..)| own.base() == name.base()).map(|(.., address)| address)
     }
 
     /// The Network Name resource with this name.
     pub(crate) fn network_name(&self, name: &NetbiosName) -> Option<(ClusterRef, ResourceId)> {
-        (0u32..).map(ClusterRef).zip(&self.plan.clusters).find_map(|(cluster, plan)| {
+        (0u32..).map(ClusterRef).zip(self.plan.clusters()).find_map(|(cluster, plan)| {
             let mut names = plan.network_names();
             let found = names.find(|(own, ..)| own.base() == name.base());
             found.map(|(_, resource, _)| (cluster, resource))
@@ -217,47 +208,51 @@ impl Build<'_> {
 
     /// Whoever owns something at that moment: `quorum-owner`, `owner-of files`, `both-nodes`, and with
     /// `all but` in front, the others. `None` if the text is not one of these words.
-    pub(crate) fn in_words(&mut self, text: &str, span: Span) -> Option<Option<HostTarget>> {
+    pub(crate) fn nodes_in_words(&mut self, text: &str, span: Span) -> IfOwn<HostTarget> {
         let text = text.trim();
-        let (others, word) = match text.strip_prefix("all but ") {
-            Some(rest) => (true, rest.trim()),
-            None => (false, text),
+        let word = text.strip_prefix("all but ").map_or(text, str::trim);
+        let others = word != text;
+        if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
+            let group = self.group_named(rest, span);
+            return Some(
+                group.and_then(|(cluster, group)| self.owner(cluster, Some(group), others)),
+            );
+        }
+        let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));
+        let named = match all.or(word.strip_prefix("quorum-owner"))? {
+            "" => None,
+            rest => Some(text_node(rest.trim().strip_prefix("of ")?.trim(), span)),
         };
-        let of = |rest: &str| {
-            let rest = rest.trim();
-            rest.strip_prefix("of ").map(|name| super::super::names::text_node(name.trim(), span))
+        let cluster = self.cluster_named(named.as_ref(), span);
+        Some(cluster.and_then(|cluster| match all {
+            Some(_) => self.among(cluster, Choose::All),
+            None => self.owner(cluster, None, others),
+        }))
+    }
+
+    /// The owner of a group, or without one that of the quorum; or all `others`.
+    fn owner(
+        &self,
+        cluster: ClusterRef,
+        group: Option<GroupId>,
+        others: bool,
+    ) -> Option<HostTarget> {
+        let (words, site) = (self.words(), cluster.index());
+        let owned = group.map_or_else(|| words.quorum_of(cluster), |id| words.group(cluster, id));
+        let but = format!("all of {} but ", words.hosts(&self.plan.cluster(cluster).hosts));
+        let who = Whoever {
+            says: format!("{}the owner of {owned}", if others { &but } else { "" }),
+            is_meant: Box::new(move |host, world| {
+                (owner_now(site, group, world) == Some(host.id())) != others
+            }),
+            is_settled: Box::new(move |world| is_owned(site, group, world)),
         };
-        let (cluster, choose) = if let Some(rest) = word.strip_prefix("quorum-owner") {
-            let named = of(rest);
-            if named.is_none() && !rest.is_empty() {
-                return None;
-            }
-            let Some(cluster) = self.cluster_named(named.as_ref(), span) else { return Some(None) };
-            let choose = match others {
-                true => Choose::NotQuorumOwner(cluster),
-                false => Choose::QuorumOwner(cluster),
-            };
-            (cluster, choose)
-        } else if let Some(rest) =
-            word.strip_prefix("owner-of ").or_else(|| word.strip_prefix("owner of "))
-        {
-            let Some((cluster, group)) = self.group_named(rest, span) else { return Some(None) };
-            let choose = match others {
-                true => Choose::NotGroupOwner(cluster, group),
-                false => Choose::GroupOwner(cluster, group),
-            };
-            (cluster, choose)
-        } else {
-            let rest = ["both-nodes", "all-nodes"].iter().find_map(|w| text.strip_prefix(w))?;
-            let named = of(rest);
-            if named.is_none() && !rest.is_empty() {
-                return None;
-            }
-            let Some(cluster) = self.cluster_named(named.as_ref(), span) else { return Some(None) };
-            (cluster, Choose::All)
-        };
-        let hosts = self.plan.clusters[cluster.index()].hosts.clone();
-        Some((!hosts.is_empty()).then_some(HostTarget { hosts, choose }))
+        self.among(cluster, Choose::Whoever(Arc::new(who)))
+    }
+
+    fn among(&self, cluster: ClusterRef, choose: Choose) -> Option<HostTarget> {
+        let hosts = self.plan.cluster(cluster).hosts.clone();
+        (!hosts.is_empty()).then_some(HostTarget { hosts, choose })
     }
 }
 

@@ -1,12 +1,12 @@
 //! Which version a cluster behaves like, and what of it the file changes.
 
 use super::Draft;
-use crate::cluster::{ClusterProfile, ClusterVersion};
-use crate::protocols::CLUSTER_PARAMETERS;
+use crate::cluster::ClusterProfile;
+use crate::cluster::world::explain::version_word;
+use crate::cluster::world::words::PARAMETERS;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::lower::Build;
-use crate::scenario::lower::services::set_parameters;
-use crate::scenario::plan::HostProfile;
+use crate::scenario::parameters::set_parameters;
+use crate::scenario::{Build, HostProfile, values};
 
 impl Build<'_> {
     pub(super) fn cluster_profile(&mut self, draft: &mut Draft<'_>) {
@@ -51,7 +51,7 @@ impl Build<'_> {
 
     fn cluster_parameters(&mut self, draft: &mut Draft<'_>) {
         let profile = &mut draft.plan.config.profile;
-        draft.plan.changed.extend(set_parameters(&CLUSTER_PARAMETERS, profile, draft.table));
+        draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
         let profile = &draft.plan.config.profile;
         if profile.arbitration_min > profile.arbitration_max {
             let node = draft.table.get("arbitration_min").or(draft.table.get("arbitration_max"));
@@ -76,10 +76,7 @@ impl Build<'_> {
 
 /// The profile a word names.
 fn named(word: &str) -> Option<ClusterProfile> {
-    let (release, sp) = match word.split_once("-sp") {
-        Some((release, sp)) => (release, sp.parse().ok()),
-        None => (word, None),
-    };
+    let (release, sp) = values::version(word);
     Some(match release {
         "nt40" => ClusterProfile::nt40(sp.unwrap_or(6)),
         "w2k" => ClusterProfile::w2k(sp.unwrap_or(4)),
@@ -97,23 +94,5 @@ fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
         HostProfile::W2k3 => Ok(ClusterProfile::w2k3(2)),
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => Err("Cluster Server needs NT 4.0"),
         HostProfile::W95 => Err("Windows 95 has no cluster service"),
-    }
-}
-
-/// A version and its service pack: `NT 4.0 SP6`.
-pub(super) fn in_words(profile: &ClusterProfile) -> String {
-    let version = version_word(profile.version);
-    match profile.service_pack {
-        0 => version.to_string(),
-        sp => format!("{version} SP{sp}"),
-    }
-}
-
-/// A version: `NT 4.0`.
-pub(super) fn version_word(version: ClusterVersion) -> &'static str {
-    match version {
-        ClusterVersion::Nt40 => "NT 4.0",
-        ClusterVersion::W2k => "Windows 2000",
-        ClusterVersion::W2k3 => "Server 2003",
     }
 }

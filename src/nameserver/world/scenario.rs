@@ -1,0 +1,218 @@
+//! Port 137 in scenarios: NetBT and WINS are one service of a host, so they are read, explained and installed
+//! together. What each of them is told stands in its own folder.
+
+use super::{install_names, open_ports};
+use crate::measure::definition::Needs;
+use crate::nameserver::NbtInstall;
+use crate::nbt::world::explain::{client_lines, domains, more_names};
+use crate::nbt::world::plan::NbtPlan;
+use crate::nbt::world::words::{CLIENT, DOMAIN};
+use crate::nbt::{Identity, NbtConfig, NbtProfile};
+use crate::registry::services::{netbt, wins};
+use crate::scenario::document::{Span, Table, text_node};
+use crate::scenario::grammar::Kind::*;
+use crate::scenario::grammar::{Brought, key};
+use crate::scenario::{
+    Build, Explained, FaultPlan, HostRef, IdleService, IfOwn, Pass, Plan, Protocol, RawWorld,
+    Setup, Sort, Values, Words, WorldPlan, host_row,
+};
+use crate::wins::world::explain::server_lines;
+use crate::wins::world::plan::wins_install;
+use crate::wins::world::words::SERVER;
+use crate::wire::{NameError, ScopeId};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// What the two bring together.
+pub(crate) static NAMES: Protocol = Protocol {
+    setup: Some(&NameSetup),
+    checks: &[|build| build.remarks_on_clients(), |build| build.remarks_on_servers()],
+    ..Protocol::NOTHING
+};
+
+static KEYS: &[Brought] = &[
+    Brought {
+        to: "a scenario",
+        behind: "router",
+        keys: &[key(
+            "domain",
+            Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
+            "Domains, workgroups.",
+        )],
+    },
+    Brought {
+        to: "a host",
+        behind: "on",
+        keys: &[
+            key("nbt", Either(&[Switch, Table(&CLIENT)]), "NetBIOS over TCP/IP. Default: on."),
+            key("wins", Either(&[Switch, Table(&SERVER)]), "The WINS service. Default: none."),
+        ],
+    },
+    Brought {
+        to: "a host",
+        behind: "computer",
+        keys: &[
+            key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
+            key("user", Text, "Who logs on at boot; {n} stands for the host's number."),
+            key("group_names", List(&Text), "Group names it registers too."),
+        ],
+    },
+];
+
+/// What all hosts with a server of their own are called.
+const SERVERS: [&str; 2] = ["wins-servers", "wins servers"];
+
+struct NameSetup;
+
+impl Setup for NameSetup {
+    fn keys(&self) -> &'static [Brought] {
+        KEYS
+    }
+
+    fn sort_of(&self, table: &str) -> Option<Sort> {
+        (table == "domain").then_some(Sort::Ground)
+    }
+
+    fn sets_apart(&self, host: &Table) -> bool {
+        host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
+    }
+
+    fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {
+        let (runs_wins, group) = (self.sets_apart(entry), build.plan.hosts[host.index()].group);
+        if runs_wins {
+            build.new_server(host, entry);
+        }
+        build.new_client(host, entry, number);
+        let is_client = !runs_wins && build.plan.nbt_of(host).is_some();
+        build.plan.groups[group.index()].are_clients |= is_client;
+    }
+
+    fn read(&self, build: &mut Build<'_>, pass: Pass) {
+        match pass {
+            Pass::Ground => build.domains(),
+            Pass::Joined => {}
+            Pass::Settings => {
+                for (host, table) in build.first_hosts() {
+                    build.client(host, table.inner("nbt"));
+                    let Some(mut wins) = build.plan.own_wins(host).cloned() else { continue };
+                    build.server([host; 2], &mut wins, table.inner("wins"));
+                    build.plan.set_part_of_group(host, wins);
+                }
+            }
+        }
+    }
+
+    fn sets(&self, _: &WorldPlan) -> &'static [&'static str] {
+        &[SERVERS[0], "domain NAME"]
+    }
+
+    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+        if SERVERS.contains(&text) {
+            let all = build.plan.host_refs();
+            return Some(Some(all.filter(|&host| build.plan.own_wins(host).is_some()).collect()));
+        }
+        let domain = build.domain(&text_node(text.strip_prefix("domain ")?.trim(), span));
+        Some(domain.map(|domain| build.plan.members_of(domain).collect()))
+    }
+
+    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+        SERVERS.contains(&text) && matches!(sort, Sort::Host | Sort::Joined)
+    }
+
+    fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {
+        if let Some(&mute) = hosts.iter().find(|&&host| build.plan.nbt_of(host).is_none()) {
+            build.needs_netbt(mute, span);
+        }
+    }
+
+    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+        let mut idle = Vec::new();
+        // In a cluster, checkpoints carry the values from node to node.
+        if plan.own_wins(host).is_none() && plan.cluster_of(host).is_none() {
+            idle.push((wins::SERVICE, "the host runs no WINS; add `wins = true`"));
+        }
+        if plan.nbt_of(host).is_none() {
+            idle.push((netbt::SERVICE, "the host has no NetBIOS over TCP/IP"));
+        }
+        idle
+    }
+
+    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {
+        build.check_client_edit(hosts, written);
+        build.check_server_edit(hosts, written);
+    }
+
+    fn measured(&self, plan: &WorldPlan, word: &str, _: Option<&str>) -> Option<Vec<String>> {
+        (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
+    }
+
+    fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
+        let servers = plan.wins_servers().count();
+        let heals = faults.iter().any(|fault| fault.length().is_some());
+        // Who is meant by words about a moment may be a server.
+        let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
+        let hits_server = hit.any(|&host| plan.server_on(host).is_some());
+        let (there, why) = match needs {
+            Needs::Nothing => return None,
+            Needs::LookUps => (plan.looked_up().next().is_some(), "nobody looks a name up"),
+            Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
+            Needs::Server => (servers > 0, "no host runs WINS"),
+            Needs::ServerHit => (hits_server, "that fault hits no WINS server"),
+            Needs::HealAndTwoServers if servers > 1 => {
+                (heals, "that fault never ends: give it `lasts`")
+            }
+            Needs::TwoServers | Needs::HealAndTwoServers => {
+                (servers > 1, "it takes two WINS servers")
+            }
+        };
+        (!there).then_some(why)
+    }
+
+    fn explain(&self, plan: &Plan, said: &mut Explained) {
+        let (words, mut servers) = (&Words { plan }, Vec::new());
+        for (host, hosts) in plan.by_group() {
+            if let Some(wins) = plan.own_wins(host) {
+                let lines =
+                    [server_lines(words, wins), client_lines(words, host, "its client has")];
+                servers.push(host_row(plan, host, lines.concat()));
+            } else {
+                let lines = said.of_hosts.entry(hosts[0].group).or_default();
+                lines.extend(client_lines(words, host, ""));
+                lines.extend(more_names(words, host, hosts.len()));
+            }
+        }
+        said.before_hosts.extend([("domains", domains(plan)), ("WINS servers", servers)]);
+        said.needs_code_page |= plan.has_national_names();
+    }
+
+    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+        let plan = raw.plan;
+        open_ports(raw.world);
+        for (first, hosts) in plan.by_group() {
+            let shared = plan.nbt_of(first).map(shared_client);
+            for (host, own) in (first.0..).map(HostRef).zip(hosts) {
+                let nbt =
+                    shared.as_ref().map(|client| plan.identity(host).map(client)).transpose()?;
+                let wins = plan.own_wins(host).map(|wins| wins_install(plan, wins, own.address));
+                let wins = wins.map(|wins| (wins, plan.group_of(host).hardware()));
+                let path = format!("host/{}", own.name);
+                install_names(raw.world, host.id(), &path, nbt, wins, raw.sched);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The clients of a group, which have one copy of all but who they are.
+fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
+    let shared = |profile: &NbtProfile, node_type, servers: &[Ipv4Addr]| {
+        let config = NbtConfig { profile: profile.clone(), node_type, scope: ScopeId::none() };
+        (Arc::new(config), Arc::<[_]>::from(servers))
+    };
+    let plain = shared(&nbt.plain.profile, nbt.plain.node_type, &nbt.plain.servers);
+    let set_up = shared(&nbt.profile, Some(nbt.node_type), &nbt.server_addresses);
+    move |identity| {
+        let (config, servers) = set_up.clone();
+        NbtInstall { config, identity, servers, plain: plain.clone() }
+    }
+}

@@ -1,0 +1,89 @@
+//! Domains, NetBT clients and their names in words.
+
+use super::plan::{DomainRef, MoreNames, NbtPlan};
+use super::promised::LookupTarget;
+use crate::nbt::Role;
+use crate::scenario::amounts::plural;
+use crate::scenario::{HostRef, Row, Words, WorldPlan, changes};
+
+impl Words<'_> {
+    pub(crate) fn targets(&self, targets: &[LookupTarget]) -> String {
+        let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
+        let bare = targets.iter().filter(|t| t.host.is_none());
+        let mut names: Vec<String> =
+            bare.clone().take(Words::LISTED).map(|t| t.name.to_string()).collect();
+        if bare.clone().count() > Words::LISTED {
+            names.push(format!("{} more names", bare.count() - Words::LISTED));
+        }
+        if !hosts.is_empty() {
+            names.insert(0, self.hosts(&hosts));
+        }
+        names.join(", ")
+    }
+}
+
+/// One row for each domain.
+pub(crate) fn domains(plan: &WorldPlan) -> Vec<Row> {
+    let rows = (0..).map(DomainRef).zip(plan.domains());
+    rows.map(|(place, domain)| {
+        let what = if domain.workgroup { "workgroup" } else { "domain" };
+        let members = plural(plan.members_of(place).count(), "member");
+        vec![domain.name.clone(), domain.netbios.clone(), format!("{what}, {members}")]
+    })
+    .collect()
+}
+
+/// How a host's client is set up, line by line; what is changed in it comes behind `whose`.
+pub(crate) fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String> {
+    match words.plan.nbt_of(host) {
+        Some(nbt) => [client(words, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect(),
+        None => vec!["without NetBIOS over TCP/IP".to_string()],
+    }
+}
+
+fn client(words: &Words<'_>, nbt: &NbtPlan) -> String {
+    let mut text = format!("{:?}-node", nbt.node_type);
+    let servers: Vec<String> = nbt
+        .server_addresses
+        .iter()
+        .zip(&nbt.server_hosts)
+        .map(|(address, server)| match server {
+            Some(server) => words.server(*server),
+            None => address.to_string(),
+        })
+        .collect();
+    if !servers.is_empty() {
+        text.push_str(&format!(", asks {}", servers.join(", then ")));
+    }
+    let role = match nbt.role {
+        Role::Minimal | Role::Workstation => "workstation",
+        Role::Server => "server",
+        Role::BackupController => "backup controller",
+        Role::PrimaryController => "primary controller",
+    };
+    text.push_str(&format!(", {role}"));
+    if let Some(domain) = nbt.domain {
+        text.push_str(&format!(" in {}", words.plan.domains()[domain.index()].name));
+    }
+    if nbt.local_master {
+        text.push_str(", master browser of its subnet");
+    }
+    text
+}
+
+/// The names of the first host of an entry beside the usual ones.
+pub(crate) fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
+    let more: &MoreNames = words.plan.parts.of().get(host.index())?;
+    let mut names: Vec<String> = Vec::new();
+    if let Some(user) = more.user {
+        names.push(format!("user {user}"));
+    }
+    for own in &more.extra {
+        names.push(format!("{}{}", if own.group { "group " } else { "" }, own.name));
+    }
+    if names.is_empty() {
+        return None;
+    }
+    let whose = if count > 1 { format!(" on {}", words.host(host)) } else { String::new() };
+    Some(format!("registers {}{whose}", names.join(", ")))
+}

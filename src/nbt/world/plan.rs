@@ -1,0 +1,118 @@
+//! NetBT in a plan: domains, how the clients of an entry are set up, and the names of each host.
+
+use crate::nbt::{Identity, NameKind, NbtProfile, Role};
+use crate::scenario::{Changed, HostRef, WorldPlan, index_type};
+use crate::wire::name_service::NodeType;
+use crate::wire::{NameError, NetbiosName};
+use std::net::Ipv4Addr;
+
+index_type!(
+    /// An index into [`WorldPlan::domains`].
+    DomainRef
+);
+
+/// A domain or workgroup.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DomainPlan {
+    /// What the file calls it.
+    pub name: String,
+    /// Its NetBIOS name without suffix, in capitals, 1 to 15 bytes.
+    pub netbios: String,
+    /// A workgroup has no controllers.
+    pub workgroup: bool,
+}
+
+/// NetBIOS over TCP/IP on a host.
+#[derive(Clone, PartialEq, Debug)]
+pub struct NbtPlan {
+    /// How it registers and resolves.
+    pub node_type: NodeType,
+    /// Addresses of its WINS servers, the primary first. A host that runs WINS and names no other uses
+    /// itself (Q150737).
+    pub server_addresses: Vec<Ipv4Addr>,
+    /// The hosts with these addresses, in the same order; `None` for an address nobody has.
+    pub server_hosts: Vec<Option<HostRef>>,
+    /// Its domain or workgroup.
+    pub domain: Option<DomainRef>,
+    /// Its role there.
+    pub role: Role,
+    /// Whether it is the master browser of its subnet (domain 1D and MSBROWSE).
+    pub local_master: bool,
+    /// Its timers, tries and switches: those of the version, with what the file changes.
+    pub profile: NbtProfile,
+    /// Which of them the file changes, in the order of the file.
+    pub changed: Vec<Changed>,
+    /// What it would be if its host's registry said nothing.
+    pub plain: PlainNbt,
+}
+
+/// What the scenario's own keys make of a client.
+#[derive(Clone, PartialEq, Debug)]
+pub struct PlainNbt {
+    /// Timers, tries and switches.
+    pub profile: NbtProfile,
+    /// The node type, if a key says it.
+    pub node_type: Option<NodeType>,
+    /// Addresses of its WINS servers.
+    pub servers: Vec<Ipv4Addr>,
+}
+
+/// A name a host registers by configuration or by a step.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct OwnName {
+    /// The name.
+    pub name: NetbiosName,
+    /// Whether it is a group name.
+    pub group: bool,
+}
+
+/// The names of a host beside the usual ones.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct MoreNames {
+    /// Who logs on at boot: the name registered with suffix 03.
+    pub user: Option<NetbiosName>,
+    /// Those of further services.
+    pub extra: Vec<OwnName>,
+}
+
+impl WorldPlan {
+    /// Domains and workgroups.
+    pub fn domains(&self) -> &[DomainPlan] {
+        self.parts.of()
+    }
+
+    /// NetBIOS over TCP/IP on a host; `None` for one without it.
+    pub fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan> {
+        self.part_of_group(host)
+    }
+
+    /// Whether any host has it.
+    pub fn has_nbt(&self) -> bool {
+        self.host_refs().any(|host| self.nbt_of(host).is_some())
+    }
+
+    /// The hosts of a domain.
+    pub fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostRef> {
+        self.host_refs()
+            .filter(move |&host| self.nbt_of(host).and_then(|nbt| nbt.domain) == Some(domain))
+    }
+
+    /// Who a host is on the net.
+    ///
+    /// # Errors
+    /// Its computer name or its domain is no NetBIOS name, which the loader has excluded.
+    pub fn identity(&self, host: HostRef) -> Result<Identity, NameError> {
+        let nbt = self.nbt_of(host);
+        let domain = nbt.and_then(|nbt| nbt.domain);
+        let domain = domain.map_or("WORKGROUP", |d| &self.domains()[d.index()].netbios);
+        let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
+        let more: MoreNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
+        let kind = |group| if group { NameKind::Group } else { NameKind::Unique };
+        Ok(Identity {
+            user: more.user,
+            local_master: nbt.is_some_and(|nbt| nbt.local_master),
+            extra: more.extra.iter().map(|own| (own.name, kind(own.group))).collect(),
+            ..Identity::new(&self.hosts[host.index()].computer, domain, role)?
+        })
+    }
+}

@@ -1,0 +1,232 @@
+//! How a scenario's domains and NetBT clients are read: names, servers, and what registries say of them.
+
+use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, OwnName, PlainNbt};
+use super::words::PARAMETERS;
+use crate::nameserver::netbt_keys::{key_of, set_netbt};
+use crate::nbt::{NbtProfile, Role};
+use crate::registry::Value;
+use crate::registry::services::netbt;
+use crate::registry::services::netbt::{NetBtParameters, NetBtSettings};
+use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::parameters::set_parameters;
+use crate::scenario::{
+    Build, Changed, HostProfile, HostRef, Origin, STAYS, Values, in_capitals, known_key, values,
+};
+use crate::wire::name_service::NodeType;
+use crate::wire::{Suffix, WrittenName};
+use std::net::Ipv4Addr;
+
+impl Build<'_> {
+    pub(crate) fn domains(&mut self) {
+        for entry in self.named("domain") {
+            let table = entry.node.table();
+            let node = table.map_or(Some(&entry.node), |t| t.get("name"));
+            let netbios = in_capitals(node.and_then(Node::text).unwrap_or_default());
+            let workgroup = table.and_then(|t| t.switch("workgroup")).unwrap_or(false);
+            self.plan.parts.of_mut().push(DomainPlan {
+                name: entry.key.clone(),
+                netbios,
+                workgroup,
+            });
+        }
+    }
+
+    /// The domain a value names.
+    pub(crate) fn domain(&mut self, node: &Node) -> Option<DomainRef> {
+        let name = node.text()?;
+        let found = self.plan.domains().iter().position(|d| d.name == name);
+        if found.is_none() {
+            let known: Vec<&str> = self.plan.domains().iter().map(|d| d.name.as_str()).collect();
+            let mistake = Mistake::new(node.span, format!("unknown domain `{name}`"));
+            let mistake = mistake.suggest(nearest(name, known.iter().copied()));
+            let mistake = match known.is_empty() {
+                true => mistake.note(
+                    "the scenario declares none: write [domain] and below it: corp = \"CORP\"",
+                ),
+                false => mistake.note(format!("domains: {}", known.join(", "))),
+            };
+            self.out.add(mistake);
+        }
+        found.map(|i| DomainRef(i as u32))
+    }
+
+    /// A new host: the client of its version, unless it has none, and its further names.
+    pub(crate) fn new_client(&mut self, host: HostRef, table: &Table, number: &str) {
+        if table.switch("nbt") != Some(false) && self.plan.nbt_of(host).is_none() {
+            let fresh = fresh_client(self.plan.group_of(host).profile, table.text("profile"));
+            self.plan.set_part_of_group(host, fresh);
+        }
+        let mut name = |node: &Node, suffix| {
+            // An empty one has been reported.
+            let text =
+                Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
+            let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
+            written.map_err(|error| self.mistake(node.span, error.to_string())).ok()
+        };
+        let user = table.get("user").and_then(|node| name(node, Suffix::MESSENGER));
+        let mut extra = Vec::new();
+        for (key, group) in [("names", false), ("group_names", true)] {
+            let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
+            extra.extend(names.map(|name| OwnName { name, group }));
+        }
+        self.plan.parts.of_mut().push(MoreNames { user, extra });
+    }
+
+    /// Sets up the client of a host and its group.
+    pub(crate) fn client(&mut self, host: HostRef, table: &Table) {
+        let own = self.plan.hosts[host.index()].address;
+        let runs_wins = self.plan.own_wins(host).is_some();
+        let Some(mut nbt) = self.plan.nbt_of(host).cloned() else { return };
+        let (registry_type, registry_servers) = self.client_from_registry(host, &mut nbt, table);
+        for node in table.items("servers") {
+            let Some((address, server)) = self.address_of(node) else { continue };
+            if nbt.server_addresses.contains(&address) {
+                self.mistake(node.span, "this server is listed twice");
+                continue;
+            }
+            if let Some(server) = server {
+                self.check_server(host, server, address, node.span);
+            }
+            nbt.server_addresses.push(address);
+            nbt.server_hosts.push(server);
+        }
+        let limit = usize::from(nbt.profile.servers_max);
+        if nbt.server_addresses.len() > limit
+            && let Some(node) = table.get("servers")
+        {
+            let message = format!("{} WINS servers are too many", nbt.server_addresses.len());
+            let hint = format!("this version takes {limit} (Q870623)");
+            self.out.add(Mistake::new(node.span, message).hint(hint));
+        }
+        nbt.plain.servers.clone_from(&nbt.server_addresses);
+        if runs_wins && table.get("servers").is_none() {
+            nbt.plain.servers.push(own);
+        }
+        if table.get("servers").is_none() {
+            for address in registry_servers.into_iter().take(limit) {
+                nbt.server_addresses.push(address);
+                nbt.server_hosts.push(self.plan.server_at(address));
+            }
+        }
+        if runs_wins && nbt.server_addresses.is_empty() && table.get("servers").is_none() {
+            nbt.server_addresses.push(own);
+            nbt.server_hosts.push(Some(host));
+        }
+        nbt.plain.node_type = table.value("node_type");
+        let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
+        nbt.node_type = nbt.plain.node_type.or(registry_type).unwrap_or(usual);
+        nbt.domain = table.get("domain").and_then(|node| self.domain(node));
+        nbt.role = table.value("role").unwrap_or_default();
+        let controller = matches!(nbt.role, Role::BackupController | Role::PrimaryController);
+        let in_workgroup = nbt.domain.is_some_and(|d| self.plan.domains()[d.index()].workgroup);
+        if let Some(node) = table.get("role").filter(|_| controller)
+            && (in_workgroup || table.get("domain").is_none())
+        {
+            let message = "a domain controller needs a domain";
+            let hint = if in_workgroup { "a workgroup has none" } else { "add `domain`" };
+            self.out.add(Mistake::new(node.span, message).hint(hint));
+        }
+        nbt.local_master = table.switch("local_master").unwrap_or(false);
+        set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
+        nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
+        self.plan.set_part_of_group(host, nbt);
+    }
+
+    /// Sets up a client as the registry files of its host say: timers, tries, switches; its node type and its
+    /// servers come back, if they are said.
+    pub(super) fn client_from_registry(
+        &mut self,
+        host: HostRef,
+        plan: &mut NbtPlan,
+        table: &Table,
+    ) -> (Option<NodeType>, Vec<Ipv4Addr>) {
+        let said = self.service_values(host, netbt::SERVICE);
+        let registry = &said.registry;
+        let key = known_key(netbt::PARAMETERS);
+        let reading = NetBtSettings::read(registry);
+        self.unusable(Origin::Host(host), &reading.mistakes);
+        self.unread(&said, &netbt::READS);
+        let NetBtSettings { parameters, servers } = reading.is;
+        for name in NetBtParameters::NAMES {
+            let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
+                continue;
+            };
+            if let Some(entry) = table.entries.iter().find(|entry| entry.key == scenario_key) {
+                let message =
+                    format!("`{scenario_key}` goes before `{name}` of the host's registry");
+                self.out.remark(Mistake::new(entry.key_span, message));
+            } else if let Some(number) = value.as_dword() {
+                if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
+                    let message = format!("`{name}` is {number}");
+                    let mistake = self.at_value(Origin::Host(host), &key, name, message);
+                    self.out.add(mistake.hint(allowed));
+                }
+                plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });
+            }
+        }
+        let node_type =
+            parameters.node_type.or(parameters.dhcp_node_type).and_then(NodeType::from_number);
+        (node_type, servers)
+    }
+
+    /// Says what NetBT makes of what a step writes into the registries of these hosts.
+    pub(crate) fn check_client_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
+        let (origin, written) = (said.origin, &said.registry);
+        if let Some(nbt) = hosts.iter().find_map(|&host| self.plan.nbt_of(host).cloned()) {
+            self.unusable(origin, &NetBtSettings::read(written).mistakes);
+            self.unread(said, &netbt::READS);
+            let key = known_key(netbt::PARAMETERS);
+            for name in NetBtParameters::NAMES {
+                let number = written.get(&key, name).and_then(Value::as_dword);
+                let Some((number, allowed)) = number.and_then(|number| {
+                    Some((number, set_netbt(&mut nbt.profile.clone(), name, number).err()?))
+                }) else {
+                    continue;
+                };
+                let remark = self.at_value(origin, &key, name, format!("`{name}` is {number}"));
+                self.out.remark(remark.hint(allowed).note(STAYS));
+            }
+        }
+    }
+
+    /// Complains of a host without a NetBT client.
+    pub(crate) fn needs_netbt(&mut self, host: HostRef, span: Span) {
+        if self.plan.nbt_of(host).is_none() {
+            let name = self.plan.hosts[host.index()].name.clone();
+            self.mistake(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
+        }
+    }
+
+    /// The hosts of a condition: by default every client, or where there is none, whoever else has NetBT.
+    pub(crate) fn askers(&mut self, table: &Table) -> Vec<HostRef> {
+        if let Some(node) = table.get("hosts") {
+            return self.host_set(node);
+        }
+        let all = self.plan.host_refs().filter(|&host| self.plan.nbt_of(host).is_some());
+        let (clients, servers): (Vec<_>, _) = all.partition(|&h| self.plan.group_of(h).are_clients);
+        if clients.is_empty() { servers } else { clients }
+    }
+}
+
+/// The client of a version, which the file calls `word`, not set up.
+fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
+    let word = word.unwrap_or("nt40");
+    // Only NT 4.0 has a client for each service pack.
+    let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
+    let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
+    if matches!(version, HostProfile::Nt351 { sp: 4.. }) {
+        profile.ands_subnets = false; // mended in service pack 4 (Q139985)
+    }
+    NbtPlan {
+        node_type: NodeType::B,
+        server_addresses: Vec::new(),
+        server_hosts: Vec::new(),
+        domain: None,
+        role: Role::Workstation,
+        local_master: false,
+        plain: PlainNbt { profile: profile.clone(), node_type: None, servers: Vec::new() },
+        profile,
+        changed: Vec::new(),
+    }
+}

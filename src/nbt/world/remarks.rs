@@ -1,0 +1,112 @@
+//! What a scenario says of NetBT without effect, and master browsers too many: each is remarked, and the
+//! scenario runs all the same.
+
+use super::plan::DomainRef;
+use super::promised::LooksUp;
+use crate::scenario::diagnose::Mistake;
+use crate::scenario::document::Table;
+use crate::scenario::{Build, Edits, HostRef, SubnetRef};
+use crate::wire::name_service::NodeType;
+
+/// What a client does with its servers, and with broadcasts.
+const OF_SERVERS: [&str; 4] = ["server_timeout", "server_tries", "servers_max", "wins_down"];
+const OF_BROADCASTS: [&str; 4] =
+    ["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
+
+impl Build<'_> {
+    /// Remarks on the finished plan.
+    pub(crate) fn remarks_on_clients(&mut self) {
+        self.names_of_nobody();
+        self.without_voice();
+        self.idle_lookups();
+        for (domain, entry) in (0..).map(DomainRef).zip(self.named("domain")) {
+            if self.plan.members_of(domain).next().is_none() && !self.changes("host.") {
+                let name = &entry.key;
+                let message = format!("`{name}` has no members: no host's `nbt.domain` names it");
+                self.out.remark(Mistake::new(entry.key_span, message));
+            }
+        }
+        for (host, table) in self.unchanging_hosts() {
+            self.idle_at_client(host, table.inner("nbt"));
+        }
+        self.rival_masters();
+    }
+
+    /// Names that a host without NetBIOS is given.
+    fn without_voice(&mut self) {
+        for (host, table) in self.first_hosts() {
+            let (entry, mute) =
+                (&self.plan.group_of(host).template, self.plan.nbt_of(host).is_none());
+            for key in ["names", "group_names", "user"] {
+                let Some(span) = table.key_span(key).filter(|_| mute) else { continue };
+                let message = format!("`{key}` has no effect: `{entry}` has no NetBIOS");
+                self.out.remark(Mistake::new(span, message).hint("remove it, or `nbt = false`"));
+            }
+        }
+    }
+
+    /// Look-ups by hosts that never run, or that find nothing but their own names in the list: nobody looks
+    /// himself up.
+    fn idle_lookups(&mut self) {
+        for (entry, workload) in self.named("workload").iter().zip(&self.plan.workloads) {
+            let Some(LooksUp(targets)) = workload.what.facts.of().next() else { continue };
+            if workload.what.hosts.iter().all(|host| self.never_runs(*host)) {
+                let message = "nobody makes these look-ups: no such host is ever on";
+                let hint = "boot a host in a step, or name another";
+                self.out.remark(Mistake::new(entry.key_span, message).hint(hint));
+            }
+            let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
+            if let Some(host) = workload.what.hosts.iter().find(own).filter(|_| !targets.is_empty())
+            {
+                let name = &self.plan.hosts[host.index()].name;
+                let message = format!("`{name}` looks nothing up here: the only name is its own");
+                self.out.remark(Mistake::new(entry.key_span, message));
+            }
+        }
+    }
+
+    /// What a client is told of servers that it never asks, or of broadcasts that it never sends.
+    fn idle_at_client(&mut self, host: HostRef, table: &Table) {
+        let Some(nbt) = self.plan.nbt_of(host) else { return };
+        // Its type and its servers stand in the registry too.
+        let edits = self.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host));
+        let (keys, why) = match nbt.node_type {
+            _ if edits => return,
+            _ if nbt.server_addresses.is_empty() => (OF_SERVERS, "it has no WINS server"),
+            NodeType::B => (OF_SERVERS, "a B-node asks no server"),
+            NodeType::P => (OF_BROADCASTS, "a P-node never broadcasts"),
+            _ => return,
+        };
+        if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
+            self.no_effect(table, "servers", why);
+        }
+        keys.into_iter().for_each(|key| self.no_effect(table, key, why));
+    }
+
+    /// Two holders of a domain's 1D name on one subnet: an election would have left one (Q102878).
+    fn rival_masters(&mut self) {
+        let mut masters: Vec<(SubnetRef, Option<DomainRef>, &str)> = Vec::new();
+        // One remark an entry.
+        let mut told = None;
+        for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
+            let Some(nbt) = self.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };
+            let (span, two) = (self.span_of(host), &own.name);
+            match masters
+                .iter()
+                .find(|(on, of, _)| *of == nbt.domain && own.address_on(*on).is_some())
+            {
+                _ if told == Some(span) => {}
+                Some((on, _, one)) => {
+                    let subnet = &self.plan.subnets[on.index()].name;
+                    let message = format!(
+                        "`{one}` and `{two}` are both the master browser of subnet `{subnet}`"
+                    );
+                    let hint = "both hold the 1D name; give one `local_master`";
+                    self.out.remark(Mistake::new(span, message).hint(hint));
+                    told = Some(span);
+                }
+                None => masters.extend(own.adapters().map(|(on, _)| (on, nbt.domain, &**two))),
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Registries and invented programs in words.
+
+use super::amounts::{between, odds, time};
+use super::words::Words;
+use crate::registry::Value;
+use crate::scenario::setup::Row;
+use crate::sim::ProgramSpec;
+
+/// One row for each invented service.
+pub(super) fn services(words: &Words<'_>) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for group in &words.plan.groups {
+        for program in &group.programs {
+            rows.push(vec![program.name.clone(), group.template.clone(), behaviour(program)]);
+        }
+    }
+    rows.dedup();
+    rows
+}
+
+fn behaviour(program: &ProgramSpec) -> String {
+    let start = if program.automatic { "starts with its host" } else { "starts when told" };
+    let mut lines = vec![format!(
+        "{start}, in {}; stops in {}",
+        between(program.starts_in),
+        between(program.stops_in)
+    )];
+    if !program.start_fails.is_never() {
+        lines.push(format!("{} of its starts fail", odds(program.start_fails)));
+    }
+    if let Some(every) = program.crashes_every {
+        lines.push(format!("crashes after {} on average", time(every)));
+    }
+    for (key, value, data) in &program.needs {
+        let data = data.as_ref().map_or(String::new(), |data| format!(" = {}", data_of(data)));
+        lines.push(format!("needs {key}\\{value}{data}"));
+    }
+    let hive = program.hive.map_or(String::new(), |hive| hive.to_lowercase() + " ");
+    let place = format!("the {hive}registry");
+    for write in &program.writes {
+        let data = write.data.as_ref().map_or("one more".to_string(), data_of);
+        let every = between(write.every);
+        lines.push(format!(
+            "writes {}\\{} = {data} to {place} every {every}",
+            write.key, write.value
+        ));
+    }
+    for file in &program.files {
+        lines.push(format!("writes the file {} every {}", file.path, between(file.every)));
+    }
+    if !program.keeps_open.is_empty() {
+        let keys: Vec<String> = program.keeps_open.iter().map(|k| k.to_string()).collect();
+        let leaks = if program.leaks_handles { ", also when stopped" } else { "" };
+        lines.push(format!("keeps open {}{leaks}", keys.join(", ")));
+    }
+    lines.join("\n")
+}
+
+pub(crate) fn value_name(name: &str) -> &str {
+    if name.is_empty() { "the default value" } else { name }
+}
+
+/// The data of a value as a scenario writes them.
+pub(crate) fn data_of(data: &Value) -> String {
+    match data {
+        Value::Dword(n) => n.to_string(),
+        Value::Sz(text) | Value::ExpandSz(text) => format!("{text:?}"),
+        Value::MultiSz(list) => format!("{list:?}"),
+        Value::None(bytes) | Value::Binary(bytes) => {
+            let hex: Vec<String> = bytes.iter().map(|b| format!("{b:02x}")).collect();
+            format!("hex {}", hex.join(" "))
+        }
+        Value::Other { kind, data } => format!("{} bytes of kind {kind}", data.len()),
+    }
+}

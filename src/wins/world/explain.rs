@@ -1,0 +1,100 @@
+//! WINS servers in words.
+
+use super::plan::WinsPlan;
+use crate::base::SimTime;
+use crate::scenario::amounts::{clock, plural, time};
+use crate::scenario::parameters::word_of;
+use crate::scenario::{HostRef, Words, changes};
+use crate::wins::{PullPartner, PushPartner, StaticMapping};
+use std::net::Ipv4Addr;
+
+impl Words<'_> {
+    /// A WINS server: its host, or the network name of a cluster's.
+    pub(crate) fn server(&self, server: HostRef) -> String {
+        self.plan.server_name(server)
+    }
+
+    /// WINS servers.
+    pub(crate) fn servers(&self, servers: &[HostRef]) -> String {
+        match servers.iter().any(|server| self.plan.wins_cluster(*server).is_some()) {
+            true => servers.iter().map(|s| self.server(*s)).collect::<Vec<_>>().join(", "),
+            false => self.hosts(servers),
+        }
+    }
+
+    /// The host that has an address, or the address.
+    pub(crate) fn named(&self, address: Ipv4Addr) -> String {
+        let host = self.plan.hosts.iter().find(|host| host.address == address);
+        let name = host.map(|host| host.name.clone());
+        name.or_else(|| self.plan.server_at(address).map(|server| self.server(server)))
+            .unwrap_or_else(|| address.to_string())
+    }
+
+    pub(crate) fn mapping(&self, mapping: &StaticMapping) -> String {
+        let name = match mapping.exact {
+            true => mapping.name.to_string(),
+            false => mapping.name.text(),
+        };
+        let addresses = self.addresses(&mapping.addresses);
+        format!("{} {name} {addresses}", word_of(mapping.kind)).trim_end().to_string()
+    }
+}
+
+/// How a server is set up, line by line.
+pub(crate) fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    if wins.pull_from.is_empty() && wins.push_to.is_empty() {
+        lines.push("has no partners".to_string());
+    }
+    lines.extend(wins.pull_from.iter().map(|pull| pulls(&pull.how, &words.server(pull.host))));
+    lines.extend(wins.push_to.iter().map(|push| notifies(&push.how, &words.server(push.host))));
+    for mapping in &wins.statics {
+        lines.push(format!("static {}", words.mapping(mapping)));
+    }
+    if !wins.profile.persona_non_grata.is_empty() {
+        let owners: Vec<String> =
+            wins.profile.persona_non_grata.iter().map(|owner| words.named(*owner)).collect();
+        lines.push(format!("never pulls records of {}", owners.join(", ")));
+    }
+    lines.extend(wins.static_files.iter().map(|file| format!("imports {}", file.path)));
+    if !wins.starts_after.is_zero() {
+        lines.push(format!("starts {} after its host", time(wins.starts_after)));
+    }
+    lines.extend(changes("", &wins.changed));
+    lines
+}
+
+/// How it pulls from a partner.
+pub(crate) fn pulls(pull: &PullPartner, host: &str) -> String {
+    let mut text = format!("pulls from {host}");
+    match pull.interval {
+        Some(interval) => text.push_str(&format!(" every {}", time(interval))),
+        None => text.push_str(" when notified"),
+    }
+    if let Some(at) = pull.first_at {
+        text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
+    }
+    if !pull.at_start {
+        text.push_str(", not at start");
+    }
+    if pull.members_first {
+        text.push_str(", its 1C members first");
+    }
+    text
+}
+
+/// How it notifies a partner.
+pub(crate) fn notifies(push: &PushPartner, host: &str) -> String {
+    let mut text = format!("notifies {host}");
+    match push.update_count {
+        Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
+        None => text.push_str(" on demand"),
+    }
+    let also = [
+        (push.at_start, ", at start"),
+        (push.on_address_change, ", when an address changes"),
+        (push.only_dynamic, ", of dynamic records only"),
+    ];
+    also.iter().filter(|(on, _)| *on).for_each(|(_, what)| text.push_str(what));
+    text
+}
