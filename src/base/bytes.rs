@@ -11,6 +11,23 @@ pub trait Misread {
     fn truncated(len: usize) -> Self;
 }
 
+/// The error of formats that have no more to say than that their bytes end too early.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct CutShort<const HIGHEST_FIRST: bool>;
+
+impl<const HIGHEST_FIRST: bool> Misread for CutShort<HIGHEST_FIRST> {
+    const HIGHEST_FIRST: bool = HIGHEST_FIRST;
+    fn truncated(_: usize) -> Self {
+        CutShort
+    }
+}
+
+/// Reads such a format whose numbers begin with their highest byte.
+pub type BigEndian<'a> = ByteReader<'a, CutShort<true>>;
+
+/// Reads one whose numbers begin with their lowest.
+pub type LittleEndian<'a> = ByteReader<'a, CutShort<false>>;
+
 /// Bytes that are read from front to back. `E` is the error of their format.
 #[derive(Debug)]
 pub struct ByteReader<'a, E> {
@@ -34,6 +51,11 @@ impl<'a, E: Misread> ByteReader<'a, E> {
     /// How many are not.
     pub fn left(&self) -> usize {
         self.left.len()
+    }
+
+    /// What is not read yet, and stays so.
+    pub fn ahead(&self) -> &'a [u8] {
+        self.left
     }
 
     /// So many bytes.

@@ -13,7 +13,7 @@ mod seeds;
 mod time;
 mod visible;
 
-pub use bytes::{ByteReader, Misread};
+pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use machine::{ByteRange, Machine, Now, Outbox};
 pub use prefetch::prefetch;

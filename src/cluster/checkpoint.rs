@@ -21,23 +21,16 @@
 //! be read) keeps what it holds, with event 1024, and the resource starts all the same (Q316772, Q192493);
 //! the next save then writes what it holds over the good file. A file that is missing restores nothing.
 
-use super::ids::ResourceId;
-use super::io::{
-    ClusterError, Observation, Part, RegistryAction, RegistryReply, SaveCause, Ticket,
-};
-use super::step::{Asker, Notice, QuorumFileOperation, QuorumFileResult, Step};
-use super::update::{DbChange, Update};
-use super::{ClusterEvent, Planted};
+use super::step::{Asker, Notice, Step};
 use crate::base::{SimDuration, SimTime, hash_bytes};
+use crate::cluster::{
+    ClusterError, ClusterEvent, DbChange, Observation, Part, Planted, RegistryAction,
+    RegistryReply, ResourceId, SaveCause, Ticket, Update,
+};
 use crate::registry::{KeyPath, RegistryError};
+use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::BTreeMap;
 
-/// ERROR_FILE_NOT_FOUND.
-const ERROR_NOT_FOUND: u32 = 2;
-/// ERROR_ACCESS_DENIED.
-const ERROR_ACCESS_DENIED: u32 = 5;
-/// ERROR_DISK_FULL.
-const ERROR_DISK_FULL: u32 = 112;
 /// A save that failed while the resource is online is tried again after this time, until the disk takes it.
 /// Not published.
 const RETRY: SimDuration = SimDuration::from_secs(60);
@@ -269,8 +262,8 @@ impl Checkpoints {
                     self.write(at, &adding.bytes, step);
                 }
             }
-            (Ok(()), None) => answer(adding.asker, Err(ERROR_NOT_FOUND), step),
-            (Err(error), _) => answer(adding.asker, Err(error.0), step),
+            (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), step),
+            (Err(error), _) => answer(adding.asker, Err(error), step),
         }
     }
 
@@ -289,7 +282,7 @@ impl Checkpoints {
             (Doing::Saving, RegistryReply::Saved(Err(_))) => {
                 // The key is gone, or closed to the service: there is nothing to save.
                 slot.doing = Doing::Nothing;
-                self.done(at, Err(ERROR_NOT_FOUND), step);
+                self.done(at, Err(errors::FILE_NOT_FOUND), step);
             }
             (Doing::Restoring(digest), RegistryReply::Restored(result)) => {
                 self.restored(at, result.is_ok().then_some(digest), step);
@@ -310,7 +303,9 @@ impl Checkpoints {
             RegistryReply::Saved(Err(error)) => {
                 let asker = adding.asker;
                 self.adding.remove(&number);
-                answer(asker, Err(number_of(&error)), step);
+                let is_denied = matches!(error, RegistryError::AccessDenied { .. });
+                let error = if is_denied { errors::ACCESS_DENIED } else { errors::FILE_NOT_FOUND };
+                answer(asker, Err(error), step);
             }
             RegistryReply::Restored(_) | RegistryReply::Changed => {}
         }
@@ -326,7 +321,7 @@ impl Checkpoints {
         }
         let Some(at) = self.doing(ticket.number) else { return };
         match (self.slot(at).doing.clone(), result) {
-            (Doing::Reading, QuorumFileResult::Content(Some(bytes))) => {
+            (Doing::Reading, QuorumFileResult::Content(bytes)) => {
                 let checked = step.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
                 let number = self.ticket();
@@ -337,7 +332,7 @@ impl Checkpoints {
                 let ticket = Ticket { part: Part::Checkpoints, number };
                 step.registry(ticket, RegistryAction::Restore { key, bytes: range, checked });
             }
-            (Doing::Reading, QuorumFileResult::Content(None)) => {
+            (Doing::Reading, QuorumFileResult::Missing) => {
                 // Lost with its disk or folder: the node keeps what it has, and nobody is told.
                 self.slot(at).doing = Doing::Nothing;
                 self.begin_watch(at, step);
@@ -353,7 +348,7 @@ impl Checkpoints {
             }
             (Doing::Writing(_), result) => {
                 let full = result == QuorumFileResult::Full;
-                let error = if full { ERROR_DISK_FULL } else { ERROR_NOT_FOUND };
+                let error = if full { errors::DISK_FULL } else { errors::FILE_NOT_FOUND };
                 let slot = self.slot(at);
                 slot.doing = Doing::Nothing;
                 if slot.watched {
@@ -449,7 +444,7 @@ impl Checkpoints {
     }
 
     /// A save has ended.
-    fn done(&mut self, at: usize, result: Result<(), u32>, step: &mut Step<'_>) {
+    fn done(&mut self, at: usize, result: Result<(), ClusterError>, step: &mut Step<'_>) {
         if let Some(asker) = self.asked.remove(&at) {
             answer(asker, result, step);
         }
@@ -530,15 +525,8 @@ impl Checkpoints {
     }
 }
 
-fn answer(asker: Asker, result: Result<(), u32>, step: &mut Step<'_>) {
-    step.notice(Notice::Proposed { asker, result: result.map_err(ClusterError) });
-}
-
-fn number_of(error: &RegistryError) -> u32 {
-    match error {
-        RegistryError::AccessDenied { .. } => ERROR_ACCESS_DENIED,
-        _ => ERROR_NOT_FOUND,
-    }
+fn answer(asker: Asker, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    step.notice(Notice::Proposed { asker, result });
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! One node's checkpoints over a real registry, with a quorum whose files are slow, full or gone.
 
-use super::super::config::{ClusterConfig, NodeConfig, QuorumKind};
-use super::super::ids::NodeId;
-use super::super::io::ClusterOutput;
-use super::super::profile::ClusterProfile;
 use super::*;
 use crate::base::{Now, Outbox, Stream, Streams, WallTime};
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterOutput, ClusterProfile, NodeConfig, NodeId, Part,
+    QuorumKind, RegistryAction, RegistryReply, ResourceId, Ticket, Update,
+};
 use crate::registry::{
     Caller, Checks, Registry, Restore, Rights, Security, Value, WatchFilter, WatchId,
 };
+use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::VecDeque;
 
 const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
@@ -198,7 +199,11 @@ impl Lab {
     fn disk_step(&mut self) -> bool {
         let Some((ticket, path, operation)) = self.disk.pop_front() else { return false };
         let result = match operation {
-            QuorumFileOperation::Read => QuorumFileResult::Content(self.files.get(&path).cloned()),
+            QuorumFileOperation::Read => self
+                .files
+                .get(&path)
+                .cloned()
+                .map_or(QuorumFileResult::Missing, QuorumFileResult::Content),
             QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) if self.full => {
                 QuorumFileResult::Full
             }
@@ -604,7 +609,7 @@ fn a_key_that_is_not_there_cannot_be_added() {
     lab.act(|parts, step| {
         parts.add(Asker::Control(1), listed(1, "Software\\None"), Vec::new(), true, step)
     });
-    assert_eq!(lab.answers, [(1, Err(ClusterError(ERROR_NOT_FOUND)))]);
+    assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
 
 /// A model of one word a key: what the file must hold after everything has come to rest.

@@ -1,9 +1,8 @@
 //! A cluster as set up: what the setup program and the administrator wrote into the cluster database before
 //! the scenario begins. The running cluster reads the database, not this: see [`super::database`].
 
-use super::ids::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
-use super::profile::ClusterProfile;
 use crate::base::SimDuration;
+use crate::cluster::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::net::Ipv4Addr;
 
 /// A cluster.

@@ -8,12 +8,12 @@
 //! All disks of a node are renewed together, so an owner with many disks wakes no more often than one with
 //! a single disk. A disk is on the list from its first reservation to its release or its loss.
 
-use super::ClusterEvent;
-use super::config::{ClusterConfig, ResourceKind};
-use super::ids::DiskId;
-use super::io::{HaltReason, Observation, Part, ScsiCommand, ScsiResult, Ticket};
 use super::step::{Notice, Step};
 use crate::base::SimTime;
+use crate::cluster::{
+    ClusterConfig, ClusterEvent, DiskId, HaltReason, Observation, Part, ResourceKind, ScsiCommand,
+    ScsiResult, Ticket,
+};
 use std::collections::BTreeMap;
 
 /// How often the reservation of a dead owner is broken before a disk counts as not to be had. A live owner

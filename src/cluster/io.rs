@@ -5,10 +5,10 @@
 //! and the answer comes back, at once or later, as an input with the same ticket. An answer to a ticket that
 //! is no longer known (the service was restarted meanwhile) is ignored.
 
-use super::events::ClusterEvent;
-use super::ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-use super::update::DbChange;
 use crate::base::{ByteRange, SimDuration};
+use crate::cluster::{
+    ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
+};
 use crate::registry::{KeyPath, RegistryError};
 use std::net::Ipv4Addr;
 
@@ -423,10 +423,6 @@ pub enum Control {
     /// Make every checkpoint file anew from the registry of its resource's owner (ClusterRecovery).
     RecoverCheckpoints,
 }
-
-/// Why a request was refused, under its Windows number.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct ClusterError(pub u32);
 
 /// Why the service ended by itself.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

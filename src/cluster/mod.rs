@@ -24,11 +24,9 @@ mod checkpoint;
 mod config;
 mod database;
 mod disks;
-mod errors;
 mod events;
 mod failover;
 mod global_update;
-mod ids;
 mod io;
 mod membership;
 mod node;
@@ -36,9 +34,12 @@ mod profile;
 mod quorum;
 mod resource;
 mod step;
-mod update;
 pub mod world;
 
+pub use crate::wire::cluster::{
+    ClusterError, DbChange, DbData, DiskId, GroupId, NetworkId, NodeId, NodeSet, OwnerChange,
+    ResourceId, Update,
+};
 pub use config::{
     ClusterConfig, DiskConfig, FAILOVER_PERIOD, FAILOVER_THRESHOLD, Failback, GroupConfig,
     NetworkConfig, NetworkRole, NodeConfig, QuorumKind, ResourceConfig, ResourceKind,
@@ -46,18 +47,14 @@ pub use config::{
 };
 pub use database::Database;
 pub use events::ClusterEvent;
-pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use io::{
-    ClusterError, ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FileResult,
-    GaveUp, HaltReason, Observation, Part, Place, RegistryAction, RegistryReply, ResourceCall,
+    ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FileResult, GaveUp,
+    HaltReason, Observation, Part, Place, RegistryAction, RegistryReply, ResourceCall,
     ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
 };
 pub use node::{CLUSDB, ClusterNode, PORT};
 pub use profile::{BadLog, ClusterProfile, ClusterVersion, Planted, Survival};
 pub use resource::ResourceState;
-pub use update::{
-    DbChange, DbData, OwnerChange, Update, UpdateError, decode_changes, encode_changes,
-};
 
 #[cfg(test)]
 mod tests;

@@ -4,17 +4,14 @@
 //! The parts do not know each other. A part leaves a [`Notice`]; the node's machine passes each on, in
 //! order, until there is none.
 
-use super::config::ClusterConfig;
-use super::ids::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
-use super::io::{
-    ClusterError, ClusterOutput, FileOperation, HaltReason, Observation, Part, Place,
-    RegistryAction, ScsiCommand, Ticket,
-};
-use super::update::{DbChange, Update};
-use super::{ClusterEvent, ResourceState};
 use crate::base::{Now, Outbox};
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, DbChange, DiskId, FileOperation,
+    GroupId, HaltReason, NodeId, NodeSet, Observation, Part, Place, RegistryAction, ResourceId,
+    ResourceState, ScsiCommand, Ticket, Update,
+};
 use crate::registry::KeyPath;
-use crate::wire::cluster::RpcKind;
+use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::VecDeque;
 
 /// What a part is handed while it acts.
@@ -35,7 +32,7 @@ pub(super) struct Step<'a> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Notice {
     // From the membership.
-    /// Send this to a node, reliably and in order. Answered by `RpcFailed` if it leaves the membership.
+    /// Send this to a node, reliably and in order.
     Rpc { to: NodeId, kind: RpcKind, body: Vec<u8> },
     /// A message of another part of the service on another node.
     RpcArrived { from: NodeId, kind: RpcKind, body: Vec<u8> },
@@ -50,7 +47,7 @@ pub(super) enum Notice {
     /// Nobody who is in a cluster answers: form one.
     NoSponsor,
     /// A sponsor refuses for good (error 5075, 5, ...), or the join failed too often.
-    JoinRefused { error: u32 },
+    JoinRefused { error: ClusterError },
     /// A node joins through this one: it needs the database and what the parts remember.
     SnapshotWanted { joiner: NodeId },
     /// The sponsor's snapshot has come: load it, then call `Membership::loaded`.
@@ -68,10 +65,10 @@ pub(super) enum Notice {
     /// The forming node has the newest database: the quorum log was replayed onto it.
     DatabaseReady { epoch: u64, sequence: u64, hive: Vec<u8> },
     /// The forming node cannot have it.
-    CannotForm { error: u32 },
+    CannotForm { error: ClusterError },
     /// The change of the database with this number is in the quorum log, or needs not be; or could not be
     /// written there.
-    Logged { sequence: u64, ok: bool },
+    Logged { sequence: u64, result: Result<(), ClusterError> },
     /// The quorum's files are closed: the service may give up the quorum resource and stop.
     QuorumClosed,
     /// Do something with a file of the quorum resource, wherever that is mounted now; answered by
@@ -121,34 +118,6 @@ pub(super) enum Notice {
     Halt(HaltReason),
 }
 
-/// What is done with a file of the quorum resource.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum QuorumFileOperation {
-    /// Read it whole.
-    Read,
-    /// Put these bytes in its place, all or nothing.
-    Replace(Vec<u8>),
-    /// Overwrite it in place; a power cut can leave a mixture.
-    Overwrite(Vec<u8>),
-    /// Remove it.
-    Delete,
-    /// Remove every file below this path.
-    DeleteTree,
-}
-
-/// How that ended.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum QuorumFileResult {
-    /// Well.
-    Done,
-    /// What it holds; `None` if there is no such file.
-    Content(Option<Vec<u8>>),
-    /// The disk is full.
-    Full,
-    /// The quorum cannot be reached.
-    Failed,
-}
-
 /// Who proposed a global update, so that the result finds its way back.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Asker {
@@ -166,6 +135,11 @@ impl Step<'_> {
     /// Tells the other parts.
     pub fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
+    }
+
+    /// Sends a message to a part of another node, reliably and in order.
+    pub fn send<'m>(&mut self, to: NodeId, kind: RpcKind, message: &impl Wire<'m>) {
+        self.notice(Notice::Rpc { to, kind, body: message.to_bytes() });
     }
 
     /// Tells those who watch.

@@ -23,6 +23,7 @@ use super::key::Key;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
 use super::security::{GRANTS_MAX, Rights, Security, is_account};
 use super::value::{VALUE_DATA_MAX, Value, check_value_name};
+use crate::base::{CutShort, LittleEndian};
 use std::cmp::Ordering;
 use thiserror::Error;
 
@@ -45,7 +46,7 @@ pub enum Checks {
     None,
 }
 
-/// Why bytes are not read.
+/// RecordFlaw bytes are not read.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ImageError {
     /// Something else altogether.
@@ -197,9 +198,9 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<Image, ImageError> {
     let hive = read_header(bytes, checks)?;
     let mut builder = Builder::default();
-    let mut reader = Reader { bytes, at: HEADER_LEN };
+    let mut reader = LittleEndian::new(&bytes[HEADER_LEN..]);
     let complete = loop {
-        let offset = reader.at;
+        let offset = HEADER_LEN + reader.at();
         match read_record(&mut reader, &mut builder, checks) {
             Ok(false) => {}
             Ok(true) => break true,
@@ -211,57 +212,50 @@ pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<Image, ImageError> 
     Ok(Image { name, key, hive, complete })
 }
 
-/// Two bytes at a place that is there.
-fn u16_at(bytes: &[u8], at: usize) -> u16 {
-    u16::from_le_bytes([bytes[at], bytes[at + 1]])
-}
-
-fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    u32::from_le_bytes(std::array::from_fn(|i| bytes[at + i]))
-}
-
 fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
     let actual = bytes.len();
     let start = &bytes[..actual.min(MAGIC.len())];
     if *start != MAGIC[..start.len()] {
         return Err(ImageError::Foreign);
     }
-    if actual < HEADER_LEN {
-        return Err(ImageError::Cut { expected: HEADER_LEN, actual });
-    }
-    let version = u16_at(bytes, 4);
+    let mut head = LittleEndian::new(&bytes[start.len()..]);
+    let mut fields = || Ok((head.u16()?, head.u16()?, head.u32()?, head.u32()?, head.u64()?));
+    let cut = |_: CutShort<false>| ImageError::Cut { expected: HEADER_LEN, actual };
+    let (version, flags, length, sum, lost) = fields().map_err(cut)?;
     if version != VERSION {
         return Err(ImageError::Version(version));
     }
     if checks == Checks::All {
-        let expected = u32_at(bytes, LENGTH_AT) as usize;
+        let expected = length as usize;
         match expected.cmp(&actual) {
             Ordering::Greater => return Err(ImageError::Cut { expected, actual }),
             Ordering::Less => return Err(ImageError::Trailing { expected, actual }),
             Ordering::Equal => {}
         }
-        let (expected, actual) = (u32_at(bytes, CHECKSUM_AT), checksum(bytes));
+        let (expected, actual) = (sum, checksum(bytes));
         if expected != actual {
             return Err(ImageError::Checksum { expected, actual });
         }
     }
-    let flags = u16_at(bytes, 6);
     if checks == Checks::All && flags & !FLAG_CORRUPT != 0 {
         return Err(ImageError::Record { offset: 6, why: "unknown flags" });
     }
-    let lost = u64::from_le_bytes(std::array::from_fn(|i| bytes[16 + i]));
     Ok(HiveState { lost, corrupt: flags & FLAG_CORRUPT != 0 })
 }
 
 /// Why a record is not taken.
-type Why = &'static str;
+type RecordFlaw = &'static str;
 
 /// Reads one record; whether it was the last.
-fn read_record(reader: &mut Reader, builder: &mut Builder, checks: Checks) -> Result<bool, Why> {
+fn read_record(
+    reader: &mut LittleEndian,
+    builder: &mut Builder,
+    checks: Checks,
+) -> Result<bool, RecordFlaw> {
     match reader.u8()? {
         b'K' => {
             let depth = usize::from(reader.u16()?);
-            let name = reader.text()?;
+            let name = read_text(reader)?;
             builder.key(depth, name, checks)?;
         }
         b'S' => {
@@ -270,7 +264,7 @@ fn read_record(reader: &mut Reader, builder: &mut Builder, checks: Checks) -> Re
         }
         b'V' => {
             let kind = reader.u32()?;
-            let name = reader.text()?;
+            let name = read_text(reader)?;
             check_value_name(name).map_err(|_| "a value with an impossible name")?;
             let length = reader.u32()? as usize;
             if length > VALUE_DATA_MAX {
@@ -283,7 +277,7 @@ fn read_record(reader: &mut Reader, builder: &mut Builder, checks: Checks) -> Re
             if reader.u32()? as usize != builder.keys || builder.keys == 0 {
                 return Err("another number of keys than there are");
             }
-            if reader.at != reader.bytes.len() && checks == Checks::All {
+            if reader.left() > 0 && checks == Checks::All {
                 return Err("something after the end");
             }
             return Ok(true);
@@ -293,7 +287,7 @@ fn read_record(reader: &mut Reader, builder: &mut Builder, checks: Checks) -> Re
     Ok(false)
 }
 
-fn read_security(reader: &mut Reader) -> Result<Security, Why> {
+fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
     let mut security = Security::default();
     let count = usize::from(reader.u16()?);
     if count > GRANTS_MAX {
@@ -302,7 +296,7 @@ fn read_security(reader: &mut Reader) -> Result<Security, Why> {
     let mut last = String::new();
     for _ in 0..count {
         let rights = Rights::from_bits(reader.u8()?).ok_or("unknown rights")?;
-        let account = reader.text()?;
+        let account = read_text(reader)?;
         if !is_account(account) {
             return Err("an impossible account");
         }
@@ -325,7 +319,7 @@ struct Builder {
 }
 
 impl Builder {
-    fn key(&mut self, depth: usize, name: &str, checks: Checks) -> Result<(), Why> {
+    fn key(&mut self, depth: usize, name: &str, checks: Checks) -> Result<(), RecordFlaw> {
         check_key_name(name).map_err(|_| "a key with an impossible name")?;
         let is_first = self.keys == 0;
         if depth > self.way.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
@@ -345,7 +339,7 @@ impl Builder {
         Ok(())
     }
 
-    fn security(&mut self, security: Security) -> Result<(), Why> {
+    fn security(&mut self, security: Security) -> Result<(), RecordFlaw> {
         match self.way.last_mut() {
             Some((_, key)) if self.fresh => key.set_security(Some(security)),
             _ => return Err("a descriptor without its key"),
@@ -354,7 +348,7 @@ impl Builder {
         Ok(())
     }
 
-    fn value(&mut self, name: &str, value: Value, checks: Checks) -> Result<(), Why> {
+    fn value(&mut self, name: &str, value: Value, checks: Checks) -> Result<(), RecordFlaw> {
         self.fresh = false;
         let Some((_, key)) = self.way.last_mut() else { return Err("a value without its key") };
         if checks == Checks::All
@@ -383,33 +377,13 @@ impl Builder {
     }
 }
 
-struct Reader<'a> {
-    bytes: &'a [u8],
-    at: usize,
+impl From<CutShort<false>> for RecordFlaw {
+    fn from(_: CutShort<false>) -> RecordFlaw {
+        "a record that goes beyond the end"
+    }
 }
 
-impl<'a> Reader<'a> {
-    fn take(&mut self, count: usize) -> Result<&'a [u8], Why> {
-        let rest = self.bytes.get(self.at..).unwrap_or_default();
-        let taken = rest.get(..count).ok_or("a record that goes beyond the end")?;
-        self.at += count;
-        Ok(taken)
-    }
-
-    fn u8(&mut self) -> Result<u8, Why> {
-        self.take(1).map(|bytes| bytes[0])
-    }
-
-    fn u16(&mut self) -> Result<u16, Why> {
-        self.take(2).map(|bytes| u16_at(bytes, 0))
-    }
-
-    fn u32(&mut self) -> Result<u32, Why> {
-        self.take(4).map(|bytes| u32_at(bytes, 0))
-    }
-
-    fn text(&mut self) -> Result<&'a str, Why> {
-        let length = usize::from(self.u16()?);
-        std::str::from_utf8(self.take(length)?).map_err(|_| "a name that is not UTF-8")
-    }
+fn read_text<'a>(reader: &mut LittleEndian<'a>) -> Result<&'a str, RecordFlaw> {
+    let length = usize::from(reader.u16()?);
+    std::str::from_utf8(reader.take(length)?).map_err(|_| "a name that is not UTF-8")
 }

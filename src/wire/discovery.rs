@@ -9,6 +9,7 @@
 //! The addresses alone are big-endian. What follows the end mark, and a last entry cut short, is ignored,
 //! so decoding and encoding again may give fewer bytes.
 
+use crate::base::LittleEndian;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
@@ -46,22 +47,18 @@ pub enum DiscoveryError {
 impl Announcement {
     /// Reads an announcement.
     pub fn decode(bytes: &[u8]) -> Result<Announcement, DiscoveryError> {
-        let truncated = DiscoveryError::Truncated(bytes.len());
-        let (signature, rest) = bytes.split_first_chunk::<4>().ok_or(truncated)?;
-        let (opcode, rest) = rest.split_first_chunk::<4>().ok_or(truncated)?;
-        let signature = u32::from_le_bytes(*signature);
+        let mut reader = LittleEndian::new(bytes);
+        let (Ok(signature), Ok(opcode)) = (reader.u32(), reader.u32()) else {
+            return Err(DiscoveryError::Truncated(bytes.len()));
+        };
         if !(SIGNATURE..=SIGNATURE_MAX).contains(&signature) {
             return Err(DiscoveryError::Signature(signature));
         }
-        let addresses = rest
-            .as_chunks::<4>()
-            .0
-            .iter()
-            .map(|&octets| Ipv4Addr::from(octets))
+        let addresses = std::iter::from_fn(|| reader.ipv4().ok())
             .take_while(|address| !address.is_unspecified())
             .take(ADDRESSES_MAX)
             .collect();
-        Ok(Announcement { up: u32::from_le_bytes(*opcode) == 0, addresses })
+        Ok(Announcement { up: opcode == 0, addresses })
     }
 
     /// Appends the announcement's bytes.

@@ -1,32 +1,15 @@
 //! What administrators and programs wish, as changes of the hive, or as the Windows error that refuses it.
 
-use super::super::config::{ClusterConfig, GroupConfig, ResourceConfig};
-use super::super::ids::{GroupId, NodeId, ResourceId};
-use super::super::io::ClusterError;
-use super::super::update::{DbChange, DbData};
-use super::Database;
 use super::layout::{self, checkpoint_name};
 use super::read::{list, number};
+use crate::cluster::{
+    ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
+    ResourceConfig, ResourceId,
+};
 use crate::registry::{Key, KeyPath};
+use crate::wire::cluster::errors;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-
-/// ERROR_FILE_NOT_FOUND: the key is not checkpointed for the resource.
-pub(in super::super) const FILE_NOT_FOUND: ClusterError = ClusterError(2);
-/// ERROR_DIR_NOT_EMPTY: a group with resources is not deleted.
-pub(in super::super) const NOT_EMPTY: ClusterError = ClusterError(145);
-/// ERROR_ALREADY_EXISTS: the key is checkpointed already.
-pub(in super::super) const ALREADY_EXISTS: ClusterError = ClusterError(183);
-/// ERROR_DEPENDENT_RESOURCE_EXISTS.
-pub(in super::super) const HAS_DEPENDENTS: ClusterError = ClusterError(5001);
-/// ERROR_RESOURCE_NOT_FOUND.
-pub(in super::super) const RESOURCE_NOT_FOUND: ClusterError = ClusterError(5007);
-/// ERROR_GROUP_NOT_FOUND.
-pub(in super::super) const GROUP_NOT_FOUND: ClusterError = ClusterError(5013);
-/// ERROR_QUORUM_RESOURCE: the quorum resource is not deleted.
-pub(in super::super) const QUORUM_RESOURCE: ClusterError = ClusterError(5020);
-/// ERROR_CLUSTER_NODE_NOT_FOUND.
-pub(in super::super) const NODE_NOT_FOUND: ClusterError = ClusterError(5042);
 
 /// Where the highest number stands that a deleted group or resource had. Windows needs none: its GUIDs are
 /// new each time.
@@ -69,13 +52,13 @@ impl Database {
         let mut created = Vec::with_capacity(resources.len());
         for (number, resource) in (first..).zip(resources) {
             if let Entry::Vacant(entry) = contains.entry(resource.group) {
-                let group = self.group_key(resource.group).ok_or(GROUP_NOT_FOUND)?;
+                let group = self.group_key(resource.group).ok_or(errors::GROUP_NOT_FOUND)?;
                 entry.insert(list(group, "Contains").map(Into::into).collect());
             }
             let inside = contains.get_mut(&resource.group).expect("put there a moment ago");
             let known = |on: &ResourceId| inside.contains(&self.resource_guid(*on));
             if !resource.depends_on.iter().all(known) {
-                return Err(ClusterError(5002));
+                return Err(errors::DEPENDENCY_NOT_FOUND);
             }
             let id = ResourceId(number);
             let mut changes = layout::resource_keys(config, self.instance(), id, resource);
@@ -93,15 +76,15 @@ impl Database {
     /// # Errors
     /// 5007: there is none. 5020: it is the quorum. 5001: others depend on it.
     pub fn delete_resource(&self, resource: ResourceId) -> Result<Vec<DbChange>, ClusterError> {
-        self.resource_key(resource).ok_or(RESOURCE_NOT_FOUND)?;
+        self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
         if self.quorum_resource() == Some(resource) {
-            return Err(QUORUM_RESOURCE);
+            return Err(errors::QUORUM_RESOURCE);
         }
         let guid = self.resource_guid(resource);
         let others = self.key("Resources").into_iter().flat_map(Key::keys);
         let mut dependencies = others.flat_map(|(_, key)| list(key, "Dependencies"));
         if dependencies.any(|on| on.eq_ignore_ascii_case(&guid)) {
-            return Err(HAS_DEPENDENTS);
+            return Err(errors::HAS_DEPENDENTS);
         }
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
@@ -116,9 +99,9 @@ impl Database {
     /// # Errors
     /// 5013: there is none. 145: it has resources.
     pub fn delete_group(&self, group: GroupId) -> Result<Vec<DbChange>, ClusterError> {
-        let key = self.group_key(group).ok_or(GROUP_NOT_FOUND)?;
+        let key = self.group_key(group).ok_or(errors::GROUP_NOT_FOUND)?;
         if list(key, "Contains").next().is_some() {
-            return Err(NOT_EMPTY);
+            return Err(errors::NOT_EMPTY);
         }
         let mut changes = vec![DbChange::DeleteKey(format!("Groups\\{}", self.group_guid(group)))];
         changes.extend(self.retire("Groups", group.0));
@@ -168,10 +151,10 @@ impl Database {
         resource: ResourceId,
         key: &KeyPath,
     ) -> Result<(u32, Vec<DbChange>), ClusterError> {
-        self.resource_key(resource).ok_or(RESOURCE_NOT_FOUND)?;
+        self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
         let there = self.checkpoints(resource);
         if there.iter().any(|(_, other)| other == key) {
-            return Err(ALREADY_EXISTS);
+            return Err(errors::ALREADY_EXISTS);
         }
         let free = |number: &u32| there.iter().all(|(taken, _)| taken != number);
         let number = (1..).find(free).expect("a list is shorter than all numbers");
@@ -192,9 +175,9 @@ impl Database {
         resource: ResourceId,
         key: &KeyPath,
     ) -> Result<(u32, Vec<DbChange>), ClusterError> {
-        self.resource_key(resource).ok_or(RESOURCE_NOT_FOUND)?;
+        self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
         let there = self.checkpoints(resource);
-        let found = there.iter().find(|(_, other)| other == key).ok_or(FILE_NOT_FOUND)?;
+        let found = there.iter().find(|(_, other)| other == key).ok_or(errors::FILE_NOT_FOUND)?;
         let change = DbChange::DeleteValue {
             key: format!("Resources\\{}\\RegSync", self.resource_guid(resource)),
             name: checkpoint_name(found.0),
@@ -217,7 +200,7 @@ impl Database {
     /// 5042: there is no such node.
     pub fn evict(&self, node: NodeId) -> Result<Vec<DbChange>, ClusterError> {
         if !self.nodes().contains(node) {
-            return Err(NODE_NOT_FOUND);
+            return Err(errors::NODE_NOT_FOUND);
         }
         let number = node.0.to_string();
         let mut changes = vec![DbChange::DeleteKey(format!("Nodes\\{number}"))];

@@ -1,7 +1,7 @@
 //! Names of keys: GUIDs made from the cluster's identity and a number, and read back.
 
-use super::super::ids::{GroupId, NetworkId, ResourceId};
 use crate::base::hash_path;
+use crate::cluster::{GroupId, NetworkId, ResourceId};
 
 /// What a GUID names.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

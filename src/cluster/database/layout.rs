@@ -1,13 +1,11 @@
 //! How a cluster, its groups and its resources stand in the hive.
 
-use super::super::config::{
-    ClusterConfig, Failback, GroupConfig, NetworkRole, QuorumKind, ResourceConfig, ResourceKind,
-    RestartAction,
-};
-use super::super::ids::{GroupId, NetworkId, NodeId, ResourceId};
-use super::super::update::{DbChange, DbData};
 use super::guid::{Kind, guid};
 use crate::base::SimDuration;
+use crate::cluster::{
+    ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkId, NetworkRole,
+    NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
+};
 use crate::registry::is_name;
 
 /// A number that means "none" or "for ever" in the database.

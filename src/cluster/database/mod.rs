@@ -27,8 +27,7 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-use super::config::ClusterConfig;
-use super::update::{DbChange, DbData};
+use crate::cluster::{ClusterConfig, DbChange, DbData};
 use crate::registry::{
     Caller, Checks, Key, KeyPath, Registry, RegistryError, Restore, Value, is_name,
 };
@@ -197,7 +196,7 @@ impl Database {
                 let path = below_hive(key)?;
                 let highest = self.highest_missing(&path);
                 let before = self.hive.get(&path, name).cloned();
-                self.hive.set(&path, name, value_of(data))?;
+                self.hive.set(&path, name, Value::from(data))?;
                 undo.push(match (highest, before) {
                     (Some(highest), _) => Undo::Created(highest),
                     (None, Some(before)) => Undo::Changed(path, name.clone(), before),
@@ -298,11 +297,25 @@ fn below_hive(path: &str) -> Result<KeyPath, RegistryError> {
     }
 }
 
-fn value_of(data: &DbData) -> Value {
-    match data {
-        DbData::Text(text) => Value::sz(text),
-        DbData::Number(number) => Value::Dword(*number),
-        DbData::Texts(texts) => Value::multi_sz(texts),
-        DbData::Bytes(bytes) => Value::binary(bytes),
+impl From<&Value> for DbData {
+    /// Data of a registry; those of kinds that the cluster database does not use become bytes.
+    fn from(value: &Value) -> DbData {
+        match value {
+            Value::Dword(number) => DbData::Number(*number),
+            Value::Sz(text) | Value::ExpandSz(text) => DbData::Text(text.to_string()),
+            Value::MultiSz(list) => DbData::Texts(list.iter().map(|t| t.to_string()).collect()),
+            other => DbData::Bytes(other.data()),
+        }
+    }
+}
+
+impl From<&DbData> for Value {
+    fn from(data: &DbData) -> Value {
+        match data {
+            DbData::Text(text) => Value::sz(text),
+            DbData::Number(number) => Value::Dword(*number),
+            DbData::Texts(texts) => Value::multi_sz(texts),
+            DbData::Bytes(bytes) => Value::binary(bytes),
+        }
     }
 }

@@ -1,14 +1,13 @@
 //! The typed view: what the keys of the hive mean. A value of the wrong kind counts as missing, a thing
 //! whose key's name is no GUID of this cluster does not exist.
 
-use super::super::config::{
-    ClusterConfig, Failback, GroupConfig, ResourceConfig, ResourceKind, RestartAction,
-};
-use super::super::ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-use super::Database;
 use super::guid::{self, Kind};
 use super::layout::NONE;
 use crate::base::SimDuration;
+use crate::cluster::{
+    ClusterConfig, Database, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId, NodeSet,
+    ResourceConfig, ResourceId, ResourceKind, RestartAction,
+};
 use crate::registry::{Key, KeyPath, Value};
 use std::net::Ipv4Addr;
 

@@ -1,15 +1,11 @@
 //! The typed view of the database: what is written reads back, and what cannot be applied changes nothing.
 
-use super::super::config::{
-    ClusterConfig, DiskConfig, Failback, GroupConfig, NetworkConfig, NetworkRole, NodeConfig,
-    QuorumKind, ResourceConfig, ResourceKind, RestartAction,
-};
-use super::super::ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
-use super::super::io::ClusterError;
-use super::super::profile::ClusterProfile;
-use super::super::update::{DbChange, DbData};
-use super::Database;
 use crate::base::SimDuration;
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterProfile, Database, DbChange, DbData, DiskConfig, DiskId,
+    Failback, GroupConfig, GroupId, NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId,
+    NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
+};
 use crate::registry::KeyPath;
 use proptest::prelude::*;
 use std::net::Ipv4Addr;

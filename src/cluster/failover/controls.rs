@@ -1,49 +1,18 @@
 //! What administrators ask for (the cluster API), with the Windows errors that refuse it. A request about a
 //! group or a resource is carried out by its owner; asked elsewhere, it is sent there.
 
-use super::super::ids::{GroupId, NodeId, ResourceId};
-use super::super::io::{ClusterError, ClusterOutput, Control};
-use super::super::quorum;
-use super::super::resource::ResourceState;
-use super::super::step::{Asker, Notice, Step};
-use super::super::update::{DbChange, DbData, OwnerChange, Update};
 use super::group::Activity;
 use super::resource::Hold;
 use super::timers::Timer;
-use super::{Failover, Origin, Proposal, wire};
-use crate::wire::cluster::RpcKind;
+use super::{Failover, Origin, Proposal};
+use crate::cluster::step::{Asker, Notice, Step};
+use crate::cluster::{
+    ClusterError, ClusterOutput, Control, DbChange, DbData, GroupId, NodeId, OwnerChange,
+    ResourceId, ResourceState, Update,
+};
+use crate::registry::KeyPath;
+use crate::wire::cluster::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
 use std::collections::BTreeSet;
-
-/// ERROR_INVALID_FUNCTION: a request that is not the failover manager's.
-const INVALID_FUNCTION: ClusterError = ClusterError(1);
-/// ERROR_RESOURCE_NOT_ONLINE.
-const NOT_ONLINE: ClusterError = ClusterError(quorum::NOT_ONLINE);
-/// ERROR_RESOURCE_NOT_FOUND.
-const RESOURCE_NOT_FOUND: ClusterError = ClusterError(5007);
-/// ERROR_GROUP_NOT_AVAILABLE: it has no owner just now.
-const GROUP_NOT_AVAILABLE: ClusterError = ClusterError(5012);
-/// ERROR_GROUP_NOT_FOUND.
-const GROUP_NOT_FOUND: ClusterError = ClusterError(5013);
-/// ERROR_HOST_NODE_NOT_RESOURCE_OWNER.
-const NOT_POSSIBLE_OWNER: ClusterError = ClusterError(5015);
-/// ERROR_HOST_NODE_NOT_GROUP_OWNER: it moved while the request was under way.
-const NOT_GROUP_OWNER: ClusterError = ClusterError(5016);
-/// ERROR_RESOURCE_ONLINE.
-const RESOURCE_ONLINE: ClusterError = ClusterError(5019);
-/// ERROR_INVALID_STATE.
-const INVALID_STATE: ClusterError = ClusterError(5023);
-/// ERROR_CLUSTER_NODE_NOT_FOUND.
-const NODE_NOT_FOUND: ClusterError = ClusterError(5042);
-/// ERROR_CLUSTER_NODE_DOWN.
-pub(super) const NODE_DOWN: ClusterError = ClusterError(5050);
-/// ERROR_INVALID_OPERATION_ON_QUORUM.
-const QUORUM: ClusterError = ClusterError(5068);
-/// ERROR_CLUSTER_NODE_PAUSED.
-const NODE_PAUSED: ClusterError = ClusterError(5070);
-/// ERROR_NODE_CANT_HOST_RESOURCE.
-const CANT_HOST: ClusterError = ClusterError(5071);
-/// ERROR_CLUSTER_NODE_SHUTTING_DOWN.
-const SHUTTING_DOWN: ClusterError = ClusterError(5073);
 
 /// What a request comes to: an error, done, or done when these changes of the database are applied.
 type Outcome = Result<Vec<DbChange>, ClusterError>;
@@ -59,34 +28,29 @@ impl Failover {
         match origin {
             Origin::Local { request } => step.out.push(ClusterOutput::Answer { request, result }),
             Origin::Remote { node, request } => {
-                let body = wire::Message::Answer { request, result }.encode();
-                step.notice(Notice::Rpc { to: node, kind: RpcKind::Failover, body });
+                step.send(node, RpcKind::Failover, &FailoverMessage::Answer { request, result });
             }
         }
     }
 
     /// Carries a request out, or sends it to whoever can.
     pub(super) fn carry_out(&mut self, origin: Origin, control: &Control, step: &mut Step<'_>) {
-        let group = match *control {
-            Control::OnlineResource(id)
-            | Control::OfflineResource(id)
-            | Control::FailResource(id)
-            | Control::DeleteResource(id)
-            | Control::AddCheckpoint { resource: id, .. } => match self.resources.get(&id) {
-                Some(resource) => resource.config.group,
-                None => return self.answer(origin, Err(RESOURCE_NOT_FOUND), step),
-            },
-            Control::OnlineGroup(id)
-            | Control::OfflineGroup(id)
-            | Control::MoveGroup { group: id, .. } => id,
-            _ => return self.carry_out_here(origin, control, step),
+        let Some(what) = for_owner(control) else {
+            return self.carry_out_here(origin, control, step);
+        };
+        let group = match (what.task, self.resources.get(&ResourceId(what.id))) {
+            (OwnerTask::OnlineGroup | OwnerTask::OfflineGroup | OwnerTask::MoveGroup, _) => {
+                GroupId(what.id)
+            }
+            (_, Some(resource)) => resource.config.group,
+            (_, None) => return self.answer(origin, Err(errors::RESOURCE_NOT_FOUND), step),
         };
         let Some(known) = self.groups.get(&group) else {
-            return self.answer(origin, Err(GROUP_NOT_FOUND), step);
+            return self.answer(origin, Err(errors::GROUP_NOT_FOUND), step);
         };
         let owner = known.owner.filter(|_| !self.is_vacant(known));
         match (owner, origin) {
-            (None, _) => self.answer(origin, Err(GROUP_NOT_AVAILABLE), step),
+            (None, _) => self.answer(origin, Err(errors::GROUP_NOT_AVAILABLE), step),
             (Some(owner), _) if owner == step.me => {
                 if let Control::DeleteResource(resource) = *control {
                     return self.delete(origin, resource, step);
@@ -102,10 +66,11 @@ impl Failover {
             }
             (Some(owner), Origin::Local { request }) => {
                 self.forwarded.insert(request, owner);
-                let body = wire::Message::Request { request, control: control.clone() }.encode();
-                step.notice(Notice::Rpc { to: owner, kind: RpcKind::Failover, body });
+                step.send(owner, RpcKind::Failover, &FailoverMessage::Request { request, what });
             }
-            (Some(_), Origin::Remote { .. }) => self.answer(origin, Err(NOT_GROUP_OWNER), step),
+            (Some(_), Origin::Remote { .. }) => {
+                self.answer(origin, Err(errors::NOT_GROUP_OWNER), step)
+            }
         }
     }
 
@@ -113,7 +78,7 @@ impl Failover {
     fn delete(&mut self, origin: Origin, id: ResourceId, step: &mut Step<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
-            return self.answer(origin, Err(RESOURCE_ONLINE), step);
+            return self.answer(origin, Err(errors::RESOURCE_ONLINE), step);
         }
         let asker = Asker::Failover(self.expect_answer(Proposal::Answer(origin)));
         step.notice(Notice::DeleteResource { asker, resource: id });
@@ -136,7 +101,7 @@ impl Failover {
                 let paused = *control == Control::PauseNode(node);
                 if !self.members.contains(node) {
                     let known = self.nodes.contains(node);
-                    let error = if known { NODE_DOWN } else { NODE_NOT_FOUND };
+                    let error = if known { errors::NODE_DOWN } else { errors::NODE_NOT_FOUND };
                     self.answer(origin, Err(error), step);
                 } else if self.paused.contains(node) == paused {
                     self.answer(origin, Ok(()), step);
@@ -145,14 +110,14 @@ impl Failover {
                     self.propose(update, Proposal::Answer(origin), step);
                 }
             }
-            _ => self.answer(origin, Err(INVALID_FUNCTION), step),
+            _ => self.answer(origin, Err(errors::INVALID_FUNCTION), step),
         }
     }
 
     /// A request about a group of this node, or a resource in it.
     fn carry_out_on(&mut self, id: GroupId, control: &Control, step: &mut Step<'_>) -> Outcome {
         if self.stop.is_some() {
-            return Err(SHUTTING_DOWN);
+            return Err(errors::SHUTTING_DOWN);
         }
         if self.groups[&id].activity != Activity::Steady {
             return Err(ClusterError(step.config.profile.moving_error));
@@ -161,7 +126,7 @@ impl Failover {
             Control::OnlineResource(resource) => self.online_resource(resource, step),
             Control::OfflineResource(resource) => {
                 if self.resources[&resource].is_quorum {
-                    return Err(QUORUM);
+                    return Err(errors::INVALID_ON_QUORUM);
                 }
                 let others =
                     self.closure(resource, |failover, id| &failover.resources[&id].needed_by);
@@ -170,10 +135,10 @@ impl Failover {
             Control::FailResource(resource) => {
                 let known = &self.resources[&resource];
                 if known.is_quorum {
-                    return Err(QUORUM);
+                    return Err(errors::INVALID_ON_QUORUM);
                 }
                 if known.state() != ResourceState::Online {
-                    return Err(NOT_ONLINE);
+                    return Err(errors::NOT_ONLINE);
                 }
                 self.failed(resource, step);
                 Ok(Vec::new())
@@ -181,18 +146,18 @@ impl Failover {
             Control::OnlineGroup(_) => self.online_group(id, step),
             Control::OfflineGroup(_) => self.offline_group(id),
             Control::MoveGroup { to, .. } => self.move_group(id, to, step),
-            _ => Err(INVALID_FUNCTION),
+            _ => Err(errors::INVALID_FUNCTION),
         }
     }
 
     fn online_resource(&mut self, id: ResourceId, step: &mut Step<'_>) -> Outcome {
         let resource = &self.resources[&id];
         if !resource.can_run_on(step.me) {
-            return Err(NOT_POSSIBLE_OWNER);
+            return Err(errors::NOT_POSSIBLE_OWNER);
         }
         let group = resource.config.group;
         if !self.can_host(&self.groups[&group], step.me) {
-            return Err(CANT_HOST);
+            return Err(errors::CANT_HOST);
         }
         let all = self.closure(id, |failover, id| &failover.resources[&id].needs);
         self.forgive(&all);
@@ -203,7 +168,7 @@ impl Failover {
     fn online_group(&mut self, id: GroupId, step: &mut Step<'_>) -> Outcome {
         let group = &self.groups[&id];
         if !self.can_host(group, step.me) {
-            return Err(CANT_HOST);
+            return Err(errors::CANT_HOST);
         }
         let all = group.resources.iter().copied().collect();
         self.forgive(&all);
@@ -213,7 +178,7 @@ impl Failover {
 
     fn offline_group(&mut self, id: GroupId) -> Outcome {
         if self.groups[&id].holds_quorum {
-            return Err(QUORUM);
+            return Err(errors::INVALID_ON_QUORUM);
         }
         Ok(self.group_wish(id, false))
     }
@@ -223,20 +188,20 @@ impl Failover {
         let pending = |id: &ResourceId| self.resources[id].is_pending();
         let to = match to {
             Some(to) if to == step.me => return Ok(Vec::new()),
-            Some(to) if !self.nodes.contains(to) => return Err(NODE_NOT_FOUND),
-            Some(to) if !self.members.contains(to) => return Err(NODE_DOWN),
-            Some(to) if self.paused.contains(to) => return Err(NODE_PAUSED),
-            Some(to) if self.stopping.contains(to) => return Err(SHUTTING_DOWN),
-            Some(to) if !self.can_host(group, to) => return Err(CANT_HOST),
+            Some(to) if !self.nodes.contains(to) => return Err(errors::NODE_NOT_FOUND),
+            Some(to) if !self.members.contains(to) => return Err(errors::NODE_DOWN),
+            Some(to) if self.paused.contains(to) => return Err(errors::NODE_PAUSED),
+            Some(to) if self.stopping.contains(to) => return Err(errors::SHUTTING_DOWN),
+            Some(to) if !self.can_host(group, to) => return Err(errors::CANT_HOST),
             Some(to) => to,
             None => match self.best_owner(group, step.me, step.config) {
                 Some(to) => to,
-                None if self.members.len() > 1 => return Err(CANT_HOST),
-                None => return Err(NODE_DOWN),
+                None if self.members.len() > 1 => return Err(errors::CANT_HOST),
+                None => return Err(errors::NODE_DOWN),
             },
         };
         if group.resources.iter().any(pending) {
-            return Err(INVALID_STATE);
+            return Err(errors::INVALID_STATE);
         }
         self.leave(id, to, OwnerChange::Moved);
         Ok(Vec::new())
@@ -301,4 +266,40 @@ impl Failover {
 
 fn wish(key: String, online: bool) -> DbChange {
     DbChange::SetValue { key, name: "PersistentState".into(), data: DbData::Number(online.into()) }
+}
+
+/// A request as it is sent to an owner; none if it is carried out wherever it is asked.
+fn for_owner(control: &Control) -> Option<OwnerRequest> {
+    let (task, id, to, key) = match control {
+        Control::OnlineResource(id) => (OwnerTask::OnlineResource, id.0, None, ""),
+        Control::OfflineResource(id) => (OwnerTask::OfflineResource, id.0, None, ""),
+        Control::FailResource(id) => (OwnerTask::FailResource, id.0, None, ""),
+        Control::DeleteResource(id) => (OwnerTask::DeleteResource, id.0, None, ""),
+        Control::OnlineGroup(id) => (OwnerTask::OnlineGroup, id.0, None, ""),
+        Control::OfflineGroup(id) => (OwnerTask::OfflineGroup, id.0, None, ""),
+        Control::MoveGroup { group, to } => (OwnerTask::MoveGroup, group.0, *to, ""),
+        Control::AddCheckpoint { resource, key } => {
+            (OwnerTask::AddCheckpoint, resource.0, None, key.as_str())
+        }
+        _ => return None,
+    };
+    Some(OwnerRequest { task, id, to, key: key.into() })
+}
+
+/// What another node asks of this one; nothing if its key is none.
+pub(super) fn control_of(what: OwnerRequest) -> Option<Control> {
+    let (resource, group) = (ResourceId(what.id), GroupId(what.id));
+    Some(match what.task {
+        OwnerTask::OnlineResource => Control::OnlineResource(resource),
+        OwnerTask::OfflineResource => Control::OfflineResource(resource),
+        OwnerTask::FailResource => Control::FailResource(resource),
+        OwnerTask::DeleteResource => Control::DeleteResource(resource),
+        OwnerTask::OnlineGroup => Control::OnlineGroup(group),
+        OwnerTask::OfflineGroup => Control::OfflineGroup(group),
+        OwnerTask::MoveGroup => Control::MoveGroup { group, to: what.to },
+        OwnerTask::AddCheckpoint => {
+            let key = KeyPath::parse(std::str::from_utf8(&what.key).ok()?).ok()?;
+            Control::AddCheckpoint { resource, key }
+        }
+    })
 }

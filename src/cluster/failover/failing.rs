@@ -1,17 +1,16 @@
 //! Failures: polls, time-outs, restarts within their threshold and period, and what follows beyond it
 //! (SDK: RestartAction, RestartThreshold, RetryPeriodOnFailure; Q197047, Q260527, Q242386).
 
-use super::super::config::{ResourceKind, RestartAction};
-use super::super::events::ClusterEvent;
-use super::super::ids::{GroupId, ResourceId};
-use super::super::io::{GaveUp, Observation};
-use super::super::step::Step;
-use super::super::update::OwnerChange;
 use super::Failover;
 use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::step::Step;
+use crate::cluster::{
+    ClusterEvent, GaveUp, GroupId, Observation, OwnerChange, ResourceId, ResourceKind,
+    RestartAction,
+};
 use std::collections::VecDeque;
 
 impl Failover {

@@ -1,9 +1,7 @@
 //! One group as every member sees it, and what its owner is doing with it.
 
-use super::super::config::GroupConfig;
-use super::super::ids::{NodeId, ResourceId};
-use super::super::update::OwnerChange;
 use crate::base::SimTime;
+use crate::cluster::{GroupConfig, NodeId, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 
 /// What the owner is doing with a group.

@@ -10,7 +10,7 @@
 //!
 //! **What runs** is the owner's business. [`running`] compares what should be online (the wish in the
 //! database, dependencies, failures) with what is, and starts or stops what is ready for it. Nobody else
-//! decides by the state of a resource, so states are not told to other nodes: `ResourceState` updates would
+//! decides by the state of a resource, so states are not told to other nodes: updates about them would
 //! cost a round through all members each, for nothing. Wishes are in the database (PersistentState),
 //! for the next owner.
 //!
@@ -28,18 +28,15 @@ mod stopping;
 #[cfg(test)]
 mod tests;
 mod timers;
-mod wire;
 
-use super::config::ResourceConfig;
-use super::database::Database;
-use super::events::ClusterEvent;
-use super::ids::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
-use super::io::{ClusterError, Control, FailureCause, Observation, ResourceEvent};
-use super::resource::ResourceState;
 use super::step::{Notice, Step};
-use super::update::Update;
 use crate::base::SimTime;
-use group::Group;
+use crate::cluster::{
+    ClusterError, ClusterEvent, Control, Database, DiskId, FailureCause, GroupId, NodeId, NodeSet,
+    Observation, ResourceConfig, ResourceEvent, ResourceId, ResourceState, Update,
+};
+use crate::wire::cluster::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
+use group::{Activity, Group};
 use resource::{Resource, ResourcePhase};
 use std::collections::{BTreeMap, BTreeSet};
 use timers::{Timer, Timers};
@@ -240,15 +237,30 @@ impl Failover {
 
     /// Owners, for a node that joins.
     pub fn snapshot(&self) -> Vec<u8> {
-        wire::encode_table(self)
+        let row = |(&id, group): (&GroupId, &Group)| {
+            let Group { owner, generation, vacant, .. } = *group;
+            (id, OwnerRow { owner, generation, vacant, failovers: group.failovers.clone().into() })
+        };
+        let Failover { members, paused, stopping, .. } = *self;
+        OwnerTable { members, paused, stopping, groups: self.groups.iter().map(row).collect() }
+            .to_bytes()
     }
 
     /// What the sponsor told before the update `NodeUp` of this node, which is applied here with this.
     pub fn joined(&mut self, snapshot: &[u8], step: &mut Step<'_>) {
         // A sponsor's bytes that make no sense leave every group without an owner; the table is then set
         // right by the next change of each.
-        if wire::decode_table(snapshot, self).is_err() {
-            step.log(ClusterEvent::Fatal { error: 13 });
+        if let Ok(table) = OwnerTable::decode(snapshot) {
+            (self.members, self.paused, self.stopping) =
+                (table.members, table.paused, table.stopping);
+            for (id, row) in table.groups {
+                let Some(group) = self.groups.get_mut(&id) else { continue };
+                (group.owner, group.generation, group.vacant) =
+                    (row.owner, row.generation, row.vacant);
+                (group.failovers, group.activity) = (row.failovers.into(), Activity::Steady);
+            }
+        } else {
+            step.log(ClusterEvent::Fatal { error: ClusterError(13) });
         }
         self.node_up(step.me, step);
     }
@@ -273,7 +285,7 @@ impl Failover {
             .collect();
         for request in lost {
             self.forwarded.remove(&request);
-            self.answer(Origin::Local { request }, Err(controls::NODE_DOWN), step);
+            self.answer(Origin::Local { request }, Err(errors::NODE_DOWN), step);
         }
         self.settle_vacancies(step);
         self.dirty.extend(self.groups.keys());
@@ -311,7 +323,7 @@ impl Failover {
                 self.settle_vacancies(step);
                 self.dirty.extend(self.groups.keys());
             }
-            Update::Database(_) | Update::NodeUp { .. } | Update::ResourceState { .. } => {}
+            Update::Database(_) | Update::NodeUp { .. } => {}
         }
         self.settle(step);
     }
@@ -407,17 +419,18 @@ impl Failover {
 
     /// A message of another node's failover manager.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
-        match wire::Message::decode(body) {
-            Ok(wire::Message::Request { request, control }) => {
+        match FailoverMessage::decode(body) {
+            Ok(FailoverMessage::Request { request, what }) => {
+                let Some(control) = controls::control_of(what) else { return };
                 self.carry_out(Origin::Remote { node: from, request }, &control, step);
             }
-            Ok(wire::Message::Answer { request, result }) => {
+            Ok(FailoverMessage::Answer { request, result }) => {
                 if self.forwarded.get(&request) == Some(&from) {
                     self.forwarded.remove(&request);
                     self.answer(Origin::Local { request }, result, step);
                 }
             }
-            Ok(wire::Message::Stopping) => self.stopping.insert(from),
+            Ok(FailoverMessage::Stopping) => self.stopping.insert(from),
             // Members run the same version; what cannot be read was made by nobody.
             Err(_) => {}
         }

@@ -1,17 +1,14 @@
 //! Groups on their way from one node to another: given away by their owner (move, failover, failback, orderly
 //! stop), or claimed after their owner has gone.
 
-use super::super::config::Failback;
-use super::super::ids::{GroupId, NodeId, ResourceId};
-use super::super::io::Observation;
-use super::super::step::{Asker, Notice, Step};
-use super::super::update::{OwnerChange, Update};
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::resource::ResourcePhase;
 use super::timers::Timer;
 use super::{Failover, Proposal};
 use crate::base::SimDuration;
+use crate::cluster::step::{Asker, Notice, Step};
+use crate::cluster::{Failback, GroupId, NodeId, Observation, OwnerChange, ResourceId, Update};
 
 /// So long the second heir waits for the first, the third for the second: a node that is named by the table
 /// but cannot act must not keep a group from everybody. Ours.

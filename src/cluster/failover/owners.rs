@@ -1,10 +1,9 @@
 //! Who owns a group next: pure functions of what every member knows (KB 299631, KB 313882).
 
-use super::super::config::{ClusterConfig, Failback};
-use super::super::ids::{GroupId, NodeId, NodeSet};
 use super::Failover;
 use super::group::Group;
 use crate::base::{SimDuration, WallTime, hash_path};
+use crate::cluster::{ClusterConfig, Failback, GroupId, NodeId, NodeSet};
 
 /// The nodes in the order in which a group prefers them: preferred owners, then the others by number.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {

@@ -1,9 +1,7 @@
 //! One resource as its group's owner sees it.
 
-use super::super::config::{ResourceConfig, ResourceKind};
-use super::super::ids::{DiskId, NodeId, ResourceId};
-use super::super::resource::ResourceState;
 use crate::base::SimTime;
+use crate::cluster::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
 use std::collections::VecDeque;
 
 /// Where a resource stands on this node.

@@ -2,15 +2,14 @@
 //! step takes it. Dependencies go online first, dependents offline first, all else at the same time (SDK:
 //! resource dependencies; Q171791). Keys are restored before Online and saved after Offline (Q174070).
 
-use super::super::config::ResourceKind;
-use super::super::events::ClusterEvent;
-use super::super::ids::{GroupId, ResourceId};
-use super::super::io::{ClusterOutput, GaveUp, ResourceCall};
-use super::super::step::{Notice, Step};
 use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use super::{Failover, Group};
+use crate::cluster::step::{Notice, Step};
+use crate::cluster::{
+    ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, ResourceId, ResourceKind,
+};
 use std::collections::BTreeSet;
 
 impl Failover {

@@ -1,18 +1,15 @@
 //! The service stops: in order, past its time, or at once.
 
-use super::super::ids::{GroupId, NodeId, NodeSet, ResourceId};
-use super::super::io::{ClusterError, ClusterOutput, Observation, ResourceCall};
-use super::super::resource::ResourceState;
-use super::super::step::{Notice, Step};
-use super::super::update::OwnerChange;
 use super::group::{Activity, Group};
 use super::resource::ResourcePhase;
 use super::timers::Timer;
-use super::{Failover, Origin, Proposal, Stop, wire};
-use crate::wire::cluster::RpcKind;
-
-/// RPC_S_SERVER_UNAVAILABLE: the service ended before it answered.
-const GONE: ClusterError = ClusterError(1722);
+use super::{Failover, Origin, Proposal, Stop};
+use crate::cluster::step::{Notice, Step};
+use crate::cluster::{
+    ClusterOutput, GroupId, NodeId, NodeSet, Observation, OwnerChange, ResourceCall, ResourceId,
+    ResourceState,
+};
+use crate::wire::cluster::{FailoverMessage, RpcKind, errors};
 
 impl Failover {
     /// The service stops: groups move to other members, or go offline. Ends in `AllOffline`. When the
@@ -38,8 +35,7 @@ impl Failover {
     /// theirs to each other.
     pub(super) fn tell_stopping(&mut self, members: NodeSet, step: &mut Step<'_>) {
         for to in members.without(NodeSet::only(step.me)).iter() {
-            let body = wire::Message::Stopping.encode();
-            step.notice(Notice::Rpc { to, kind: RpcKind::Failover, body });
+            step.send(to, RpcKind::Failover, &FailoverMessage::Stopping);
         }
     }
 
@@ -145,7 +141,8 @@ impl Failover {
             _ => None,
         });
         for request in asked.chain(self.forwarded.keys().copied()) {
-            step.out.push(ClusterOutput::Answer { request, result: Err(GONE) });
+            step.out
+                .push(ClusterOutput::Answer { request, result: Err(errors::SERVER_UNAVAILABLE) });
         }
         *self = Failover::default();
     }

@@ -1,7 +1,7 @@
 //! Named deadlines in one table.
 
-use super::super::ids::{GroupId, ResourceId};
 use crate::base::SimTime;
+use crate::cluster::{GroupId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a deadline is for.

@@ -15,39 +15,18 @@
 //! that has left.
 
 mod repair;
-mod wire;
 
-use super::ids::{NodeId, NodeSet};
-use super::io::{ClusterError, HaltReason, Observation};
 use super::step::{Asker, Notice, Step};
-use super::update::{Reader, Update, UpdateError};
+use crate::cluster::{ClusterError, HaltReason, NodeId, NodeSet, Observation, Update};
+use crate::wire::cluster::{
+    Decoded, Numbered, RepairReport, RpcKind, UpdateMessage, UpdateOrder, UpdateOrigin, Wire,
+    errors,
+};
 use std::collections::{BTreeMap, VecDeque};
-use wire::{apply_body, code, numbered, origin_of, put_origin, report_of, send, with_number};
 
 /// Updates a node may have waiting. Beyond it new ones are refused (error 170, busy): an administrator's
 /// script, not the service, fills it.
 const PROPOSALS_MAX: usize = 4096;
-/// Windows error "the requested resource is in use".
-const ERROR_BUSY: u32 = 170;
-/// Windows error "the database sequence number has changed" (5083).
-const ERROR_SEQUENCE: u32 = 5083;
-
-/// Who first asked for an update, so that one that is asked for twice is applied once.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Origin {
-    node: NodeId,
-    /// Of the service's starts on that node.
-    start: u32,
-    number: u32,
-}
-
-/// An update with its place in the order.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Numbered {
-    sequence: u64,
-    origin: Origin,
-    update: Update,
-}
 
 /// An update this node wants.
 #[derive(Clone, Debug)]
@@ -58,22 +37,16 @@ struct Proposal {
 }
 
 /// What this node is doing as a sender.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 enum Sending {
+    #[default]
     No,
     /// It has asked the locker.
-    Requested {
-        origin: Origin,
-        update: Update,
-    },
+    Requested { origin: UpdateOrigin, update: Update },
     /// The change is being written into the quorum log.
     Logging(Numbered),
     /// These have still to apply it, the locker first.
-    Spreading {
-        what: Numbered,
-        left: VecDeque<NodeId>,
-        waiting_for: NodeId,
-    },
+    Spreading { what: Numbered, left: VecDeque<NodeId>, waiting_for: NodeId },
 }
 
 /// The locker's side.
@@ -84,37 +57,28 @@ struct Lock {
     queue: VecDeque<(NodeId, u32)>,
 }
 
-#[derive(Clone, Debug)]
-struct Report {
-    /// The epoch of the regroup it is about.
-    epoch: u64,
-    sequence: u64,
-    /// The last applied one, and the one being sent.
-    known: Vec<Numbered>,
-}
-
 /// A node's part in the global updates.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct GlobalUpdates {
     start: u32,
     members: NodeSet,
     locker: Option<NodeId>,
     sequence: u64,
     last: Option<Numbered>,
-    /// The newest update of each node, by its start and number.
-    seen: BTreeMap<NodeId, (u32, u32)>,
+    /// The newest update of each node.
+    seen: BTreeMap<NodeId, UpdateOrigin>,
     proposals: VecDeque<Proposal>,
     next_number: u32,
     /// The first proposal is with the quorum's holder.
     asked: Option<NodeId>,
     /// Changes of the database that others want, on the node that holds the quorum.
-    guests: VecDeque<(Origin, Update)>,
+    guests: VecDeque<(UpdateOrigin, Update)>,
     sending: Sending,
     /// The number of its newest request to the locker: what is granted to an older one is void.
     request: u32,
     lock: Lock,
     /// Reports to this node as the locker, by who sent them.
-    reports: BTreeMap<NodeId, Report>,
+    reports: BTreeMap<NodeId, RepairReport>,
     repairing: bool,
     /// The epoch of the regroup that ended last.
     epoch: u64,
@@ -128,27 +92,7 @@ pub(super) struct GlobalUpdates {
 impl GlobalUpdates {
     /// Of a service that starts for the `start`th time.
     pub fn new(start: u32) -> GlobalUpdates {
-        GlobalUpdates {
-            start,
-            members: NodeSet::EMPTY,
-            locker: None,
-            sequence: 0,
-            last: None,
-            seen: BTreeMap::new(),
-            proposals: VecDeque::new(),
-            next_number: 0,
-            asked: None,
-            guests: VecDeque::new(),
-            sending: Sending::No,
-            request: 0,
-            lock: Lock::default(),
-            reports: BTreeMap::new(),
-            repairing: false,
-            epoch: 0,
-            catching_up: NodeSet::EMPTY,
-            stale_logs: 0,
-            quorum_owner: None,
-        }
+        GlobalUpdates { start, ..GlobalUpdates::default() }
     }
 
     /// The number of the last update applied here.
@@ -166,36 +110,18 @@ impl GlobalUpdates {
 
     /// What a joiner has to know: the locker, the last number, and whose updates are in it.
     pub fn snapshot(&self) -> Vec<u8> {
-        let mut bytes = vec![self.locker.map_or(0, |node| node.0)];
-        bytes.extend_from_slice(&self.sequence.to_le_bytes());
-        bytes.extend_from_slice(&(self.seen.len() as u32).to_le_bytes());
-        for (node, (start, number)) in &self.seen {
-            bytes.push(node.0);
-            bytes.extend_from_slice(&start.to_le_bytes());
-            bytes.extend_from_slice(&number.to_le_bytes());
-        }
-        bytes
+        let seen = self.seen.values().copied().collect();
+        UpdateOrder { locker: self.locker, sequence: self.sequence, seen }.to_bytes()
     }
 
     /// Takes a sponsor's snapshot.
     ///
     /// # Errors
     /// The bytes are none.
-    pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> Result<(), UpdateError> {
-        let mut reader = Reader::new(snapshot);
-        let locker = reader.u8()?;
-        let sequence = reader.u64()?;
-        let count = reader.u32()?;
-        let mut seen = BTreeMap::new();
-        for _ in 0..count {
-            let node = NodeId(reader.u8()?);
-            seen.insert(node, (reader.u32()?, reader.u32()?));
-        }
-        reader.end()?;
-        self.members = members;
-        self.locker = Some(NodeId(locker));
-        self.sequence = sequence;
-        self.seen = seen;
+    pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> Decoded<()> {
+        let order = UpdateOrder::decode(snapshot)?;
+        (self.members, self.locker, self.sequence) = (members, order.locker, order.sequence);
+        self.seen = order.seen.into_iter().map(|origin| (origin.node, origin)).collect();
         Ok(())
     }
 
@@ -215,7 +141,7 @@ impl GlobalUpdates {
     /// Wants an update. Ends in `Proposed`.
     pub fn propose(&mut self, asker: Asker, update: Update, step: &mut Step<'_>) {
         if self.proposals.len() >= PROPOSALS_MAX {
-            let result = Err(ClusterError(ERROR_BUSY));
+            let result = Err(errors::BUSY);
             return step.notice(Notice::Proposed { asker, result });
         }
         self.next_number += 1;
@@ -229,8 +155,8 @@ impl GlobalUpdates {
         self.proposals.is_empty() && self.sending == Sending::No
     }
 
-    fn origin(&self, number: u32, me: NodeId) -> Origin {
-        Origin { node: me, start: self.start, number }
+    fn origin(&self, number: u32, me: NodeId) -> UpdateOrigin {
+        UpdateOrigin { node: me, start: self.start, number }
     }
 
     /// Begins with the next update, if nothing is on its way.
@@ -253,24 +179,21 @@ impl GlobalUpdates {
             Some(node) if node == step.me => self.request(origin, first.update, step),
             Some(node) if self.asked.is_none() => {
                 self.asked = Some(node);
-                let mut body = vec![code::ASK];
-                put_origin(origin, &mut body);
-                first.update.encode(&mut body);
-                send(node, body, step);
+                send(node, UpdateMessage::Ask { origin, update: first.update }, step);
             }
             // Nobody holds the quorum now, or the holder was asked already.
             _ => {}
         }
     }
 
-    fn request(&mut self, origin: Origin, update: Update, step: &mut Step<'_>) {
+    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut Step<'_>) {
         let Some(locker) = self.locker else { return };
         self.sending = Sending::Requested { origin, update };
         self.request += 1;
         if locker == step.me {
             self.requested(step.me, self.request, step);
         } else {
-            send(locker, with_number(code::REQUEST, self.request), step);
+            send(locker, UpdateMessage::Request { number: self.request }, step);
         }
     }
 
@@ -295,9 +218,7 @@ impl GlobalUpdates {
         if next == step.me {
             self.granted(number, sequence, step);
         } else {
-            let mut body = with_number(code::GRANT, number);
-            body.extend_from_slice(&sequence.to_le_bytes());
-            send(next, body, step);
+            send(next, UpdateMessage::Grant { number, sequence }, step);
         }
     }
 
@@ -321,7 +242,7 @@ impl GlobalUpdates {
         if let Update::NodeUp { after, .. } = update
             && after + 1 != sequence
         {
-            return self.sent(origin, Err(ClusterError(ERROR_SEQUENCE)), step);
+            return self.sent(origin, Err(errors::SEQUENCE_CHANGED), step);
         }
         let what = Numbered { sequence, origin, update };
         match &what.update {
@@ -374,8 +295,7 @@ impl GlobalUpdates {
             let Some(next) = left.pop_front() else { break };
             if next != step.me {
                 *waiting_for = next;
-                let body = apply_body(what);
-                return send(next, body, step);
+                return send(next, UpdateMessage::Apply(what.clone()), step);
             }
             let what = what.clone();
             self.apply(what, step);
@@ -391,7 +311,12 @@ impl GlobalUpdates {
     }
 
     /// This node's turn as a sender is over.
-    fn sent(&mut self, origin: Origin, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    fn sent(
+        &mut self,
+        origin: UpdateOrigin,
+        result: Result<(), ClusterError>,
+        step: &mut Step<'_>,
+    ) {
         self.sending = Sending::No;
         self.unlock(step);
         self.finish(origin, result, step);
@@ -401,13 +326,18 @@ impl GlobalUpdates {
     fn unlock(&mut self, step: &mut Step<'_>) {
         match self.locker {
             Some(locker) if locker == step.me => self.unlocked(step.me, self.request, step),
-            Some(locker) => send(locker, with_number(code::UNLOCK, self.request), step),
+            Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, step),
             None => {}
         }
     }
 
     /// Tells whoever wanted the update.
-    fn finish(&mut self, origin: Origin, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    fn finish(
+        &mut self,
+        origin: UpdateOrigin,
+        result: Result<(), ClusterError>,
+        step: &mut Step<'_>,
+    ) {
         self.guests.retain(|(guest, _)| *guest != origin);
         if origin.node == step.me {
             if origin.start == self.start
@@ -418,15 +348,12 @@ impl GlobalUpdates {
                 step.notice(Notice::Proposed { asker: first.asker, result });
             }
         } else if self.members.contains(origin.node) {
-            let mut body = vec![code::ANSWER];
-            body.extend_from_slice(&origin.start.to_le_bytes());
-            body.extend_from_slice(&origin.number.to_le_bytes());
-            body.extend_from_slice(&result.map_or_else(|e| e.0, |()| 0).to_le_bytes());
-            send(origin.node, body, step);
+            let UpdateOrigin { node, start, number } = origin;
+            send(node, UpdateMessage::Answer { start, number, result }, step);
         }
     }
 
-    fn is_sending(&self, origin: Origin) -> bool {
+    fn is_sending(&self, origin: UpdateOrigin) -> bool {
         match &self.sending {
             Sending::No => false,
             Sending::Requested { origin: sending, .. } => *sending == origin,
@@ -434,8 +361,8 @@ impl GlobalUpdates {
         }
     }
 
-    fn is_seen(&self, origin: Origin) -> bool {
-        self.seen.get(&origin.node).is_some_and(|&seen| seen >= (origin.start, origin.number))
+    fn is_seen(&self, origin: UpdateOrigin) -> bool {
+        self.seen.get(&origin.node).is_some_and(|&seen| seen >= origin)
     }
 
     /// Applies an update unless it has been: every member does, in this order.
@@ -448,9 +375,8 @@ impl GlobalUpdates {
             return step.notice(Notice::Halt(HaltReason::UpdateFailed));
         }
         self.sequence = what.sequence;
-        let newest = (what.origin.start, what.origin.number);
-        let seen = self.seen.entry(what.origin.node).or_insert(newest);
-        *seen = newest.max(*seen);
+        let seen = self.seen.entry(what.origin.node).or_insert(what.origin);
+        *seen = what.origin.max(*seen);
         if let Update::NodeUp { node, .. } = what.update {
             self.members.insert(node);
         }
@@ -462,21 +388,10 @@ impl GlobalUpdates {
 
     /// A message of another node's global updates. Anything that is none is ignored.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
-        let mut reader = Reader::new(body);
         // Nobody but a damaged or foreign node sends what cannot be read.
-        let _ = self.message(from, &mut reader, step);
-    }
-
-    fn message(
-        &mut self,
-        from: NodeId,
-        reader: &mut Reader<'_>,
-        step: &mut Step<'_>,
-    ) -> Result<(), UpdateError> {
-        match reader.u8()? {
-            code::ASK => {
-                let origin = origin_of(reader)?;
-                let update = Update::decode(reader.rest())?;
+        let Ok(message) = UpdateMessage::decode(body) else { return };
+        match message {
+            UpdateMessage::Ask { origin, update } => {
                 if self.is_sending(origin) {
                     // Applied here, but not yet everywhere: the answer comes when it is.
                 } else if self.is_seen(origin) && !self.repairing {
@@ -486,30 +401,18 @@ impl GlobalUpdates {
                     self.next_proposal(step);
                 }
             }
-            code::ANSWER => {
-                let (start, number, error) = (reader.u32()?, reader.u32()?, reader.u32()?);
-                let result = if error == 0 { Ok(()) } else { Err(ClusterError(error)) };
-                self.finish(Origin { node: step.me, start, number }, result, step);
+            UpdateMessage::Answer { start, number, result } => {
+                self.finish(UpdateOrigin { node: step.me, start, number }, result, step);
                 self.next_proposal(step);
             }
-            code::REQUEST => {
-                let number = reader.u32()?;
-                self.requested(from, number, step);
-            }
-            code::GRANT => {
-                let (number, sequence) = (reader.u32()?, reader.u64()?);
-                self.granted(number, sequence, step);
-            }
-            code::APPLY => {
-                let what = numbered(reader)?;
+            UpdateMessage::Request { number } => self.requested(from, number, step),
+            UpdateMessage::Grant { number, sequence } => self.granted(number, sequence, step),
+            UpdateMessage::Apply(what) => {
                 let sequence = what.sequence;
                 self.apply(what, step);
-                let mut body = vec![code::APPLIED];
-                body.extend_from_slice(&sequence.to_le_bytes());
-                send(from, body, step);
+                send(from, UpdateMessage::Applied { sequence }, step);
             }
-            code::APPLIED => {
-                let sequence = reader.u64()?;
+            UpdateMessage::Applied { sequence } => {
                 if let Sending::Spreading { what, waiting_for, .. } = &self.sending
                     && what.sequence == sequence
                     && *waiting_for == from
@@ -522,25 +425,22 @@ impl GlobalUpdates {
                     self.caught_up(step);
                 }
             }
-            code::UNLOCK => {
-                let number = reader.u32()?;
-                self.unlocked(from, number, step);
-            }
-            code::REPORT => {
-                let report = report_of(reader)?;
+            UpdateMessage::Unlock { number } => self.unlocked(from, number, step),
+            UpdateMessage::Report(report) => {
                 self.reports.insert(from, report);
                 self.repair(step);
             }
-            code::REPAIRED => {
-                let epoch = reader.u64()?;
+            UpdateMessage::Repaired { epoch } => {
                 if epoch == self.epoch && self.locker == Some(from) {
                     self.repaired(step);
                 }
             }
-            other => return Err(UpdateError::Unknown(other)),
         }
-        Ok(())
     }
+}
+
+fn send(to: NodeId, message: UpdateMessage, step: &mut Step<'_>) {
+    step.send(to, RpcKind::GlobalUpdate, &message);
 }
 
 #[cfg(test)]

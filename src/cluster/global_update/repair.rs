@@ -1,11 +1,9 @@
 //! What happens to updates that were on their way when members left.
 
-use super::super::ids::NodeSet;
-use super::super::io::Observation;
-use super::super::step::Step;
-use super::super::update::Update;
-use super::wire::{apply_body, code, report_body, send};
-use super::{GlobalUpdates, Lock, Numbered, Report, Sending};
+use super::{GlobalUpdates, Lock, Sending, send};
+use crate::cluster::step::Step;
+use crate::cluster::{NodeSet, Observation, Update};
+use crate::wire::cluster::{Numbered, RepairReport, UpdateMessage};
 
 impl GlobalUpdates {
     /// A regroup has ended: what was on its way is brought to its end, or begun anew. Its `epoch` tells its
@@ -41,13 +39,13 @@ impl GlobalUpdates {
         if skips {
             known.clear();
         }
-        let report = Report { epoch, sequence: self.sequence, known };
+        let report = RepairReport { epoch, sequence: self.sequence, known };
         match self.locker {
             Some(locker) if locker == step.me => {
                 self.reports.insert(step.me, report);
                 self.repair(step);
             }
-            Some(locker) => send(locker, report_body(&report), step),
+            Some(locker) => send(locker, UpdateMessage::Report(report), step),
             None => {}
         }
     }
@@ -75,7 +73,7 @@ impl GlobalUpdates {
                     self.apply(what.clone(), step);
                 } else {
                     self.catching_up.insert(node);
-                    send(node, apply_body(what), step);
+                    send(node, UpdateMessage::Apply(what.clone()), step);
                 }
             }
         }
@@ -89,9 +87,7 @@ impl GlobalUpdates {
         }
         let me = step.me;
         for node in self.members.iter().filter(|&node| node != me) {
-            let mut body = vec![code::REPAIRED];
-            body.extend_from_slice(&self.epoch.to_le_bytes());
-            send(node, body, step);
+            send(node, UpdateMessage::Repaired { epoch: self.epoch }, step);
         }
         self.repaired(step);
     }

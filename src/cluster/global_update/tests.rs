@@ -1,11 +1,12 @@
 //! Several nodes, messages with delays, and nodes that die at any moment: what one survivor has applied, all
 //! have, in one order, and what was promised is there.
 
-use super::super::config::{ClusterConfig, NodeConfig, QuorumKind};
-use super::super::profile::ClusterProfile;
-use super::super::update::{DbChange, DbData};
 use super::*;
 use crate::base::{Now, Outbox, SimTime, Stream, Streams, WallTime};
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterProfile, DbChange, DbData, NodeConfig, NodeId, NodeSet,
+    QuorumKind, Update,
+};
 
 struct Lab {
     config: ClusterConfig,

@@ -5,8 +5,8 @@
 //! acknowledged is sent again, after a time that doubles each time, for ever: whether a node is dead is the
 //! heartbeats' business. A channel lives as long as the two incarnations it joins are members together.
 
-use super::super::profile::ClusterProfile;
 use crate::base::SimTime;
+use crate::cluster::ClusterProfile;
 use crate::wire::cluster::{FRAGMENT_MAX, Segment};
 use std::collections::{BTreeMap, VecDeque};
 

@@ -4,12 +4,11 @@
 //! some periods is lost (event 1123) until it is heard again (1122); a node whose interfaces are all silent
 //! for longer is taken for dead (1126), and a regroup decides.
 
-use super::super::events::ClusterEvent;
-use super::super::ids::{NetworkId, NodeId, NodeSet};
-use super::super::step::Step;
 use super::{Heard, Membership, Mode, address, index};
 use crate::base::SimTime;
-use crate::wire::cluster::{Body, Header, Packet};
+use crate::cluster::step::Step;
+use crate::cluster::{ClusterEvent, NetworkId, NodeId, NodeSet};
+use crate::wire::cluster::{Body, Header, Packet, Wire};
 use std::net::Ipv4Addr;
 
 impl Membership {

@@ -12,34 +12,13 @@
 //! that only paused or unreachable nodes know of does not hold it up. Members that fail meanwhile, or a
 //! sponsor that dies, end the attempt, and the joiner begins anew with another incarnation.
 
-use super::super::events::ClusterEvent;
-use super::super::ids::{NetworkId, NodeId, NodeSet};
-use super::super::io::Observation;
-use super::super::step::{Asker, Notice, Step};
-use super::super::update::Update;
 use super::{Membership, Mode, index};
 use crate::base::SimTime;
+use crate::cluster::step::{Asker, Notice, Step};
+use crate::cluster::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Observation, Update};
 use crate::wire::cluster::{
-    Applicant, Body, Header, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY,
+    Applicant, Body, Header, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet, Wire, errors,
 };
-
-/// Access denied: another token of the service account (Q317232).
-const ERROR_ACCESS: u32 = 5;
-/// Another join is in progress.
-const ERROR_IN_PROGRESS: u32 = 5041;
-/// The node is no member of the cluster's definition.
-const ERROR_NODE_UNKNOWN: u32 = 5042;
-/// No such join is in progress.
-const ERROR_NOT_IN_PROGRESS: u32 = 5053;
-/// The join was aborted.
-pub(super) const ERROR_ABORTED: u32 = 5074;
-/// Versions that cannot be in one cluster.
-const ERROR_VERSION: u32 = 5075;
-/// Another cluster.
-pub(super) const ERROR_OTHER_CLUSTER: u32 = 5893;
-/// RPC error "the call failed": all that comes of a connection which the sponsor thinks is still there
-/// (Q238009).
-const ERROR_CALL_FAILED: u32 = 1726;
 
 /// What a joiner is doing.
 #[derive(Debug)]
@@ -172,7 +151,7 @@ impl Membership {
         }
     }
 
-    pub(super) fn on_refusal(&mut self, header: &Header, error: u32, step: &mut Step<'_>) {
+    pub(super) fn on_refusal(&mut self, header: &Header, error: ClusterError, step: &mut Step<'_>) {
         if header.to_incarnation != self.incarnation {
             return;
         }
@@ -184,21 +163,21 @@ impl Membership {
     }
 
     /// An attempt to join has failed.
-    fn attempt_failed(&mut self, error: u32, step: &mut Step<'_>) {
+    fn attempt_failed(&mut self, error: ClusterError, step: &mut Step<'_>) {
         let Some(joining) = &self.joining else { return };
         if joining.stage == JoinStage::Resting {
             return;
         }
         let failed = joining.failed + 1;
         let for_good = [
-            ERROR_ACCESS,
-            ERROR_VERSION,
-            ERROR_NODE_UNKNOWN,
-            ERROR_OTHER_CLUSTER,
-            ERROR_CALL_FAILED,
+            errors::ACCESS_DENIED,
+            errors::INCOMPATIBLE_VERSIONS,
+            errors::NODE_NOT_FOUND,
+            errors::OTHER_CLUSTER,
+            errors::CALL_FAILED,
         ]
         .contains(&error);
-        if error == ERROR_ACCESS {
+        if error == errors::ACCESS_DENIED {
             for network in step.config.internal_networks() {
                 step.log(ClusterEvent::JoinConnectionFailed { network });
             }
@@ -231,7 +210,7 @@ impl Membership {
     pub(super) fn join_deadline(&mut self, step: &mut Step<'_>) {
         let now = step.now.time;
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
-            self.abort_join(ERROR_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, step);
         }
         let Some(joining) = &mut self.joining else { return };
         if joining.until <= now {
@@ -239,13 +218,13 @@ impl Membership {
             return match (stage, busy) {
                 (JoinStage::Resting, _) => self.seek(failed, step),
                 (JoinStage::Seeking, Some(busy)) if busy <= now => {
-                    self.attempt_failed(ERROR_IN_PROGRESS, step);
+                    self.attempt_failed(errors::JOIN_IN_PROGRESS, step);
                 }
                 (JoinStage::Seeking, _) => {
                     self.reset();
                     step.notice(Notice::NoSponsor);
                 }
-                _ => self.attempt_failed(ERROR_ABORTED, step),
+                _ => self.attempt_failed(errors::JOIN_ABORTED, step),
             };
         }
         if joining.next > now {
@@ -278,7 +257,7 @@ impl Membership {
     fn snapshot_arrived(
         &mut self,
         sponsor: NodeId,
-        message: (u64, u64, Vec<(u8, u64)>),
+        message: (u64, u64, Vec<(NodeId, u64)>),
         bytes: &[u8],
         step: &mut Step<'_>,
     ) {
@@ -289,10 +268,10 @@ impl Membership {
         }
         joining.stage = JoinStage::Loading { sponsor, sequence };
         joining.until = step.now.time + step.config.profile.join_timeout;
-        joining.members = members.iter().map(|&(node, _)| NodeId(node)).collect();
+        joining.members = members.iter().map(|&(node, _)| node).collect();
         let members_now = joining.members;
         for (node, incarnation) in members {
-            self.know(NodeId(node), incarnation);
+            self.know(node, incarnation);
         }
         self.epoch = epoch;
         let bytes = bytes.to_vec();
@@ -302,31 +281,25 @@ impl Membership {
 
 // The sponsor, and the other members.
 impl Membership {
-    pub(super) fn on_probe(
-        &mut self,
-        header: &Header,
-        network: NetworkId,
-        applicant: Applicant,
-        step: &mut Step<'_>,
-    ) {
+    pub(super) fn on_probe(&mut self, header: &Header, network: NetworkId, step: &mut Step<'_>) {
         let node = NodeId(header.from);
         if self.mode != Mode::Member || self.silenced {
             return;
         }
         if self.stale.contains(node) {
-            return self.refuse(header, ERROR_CALL_FAILED, step);
+            // All that comes of a connection which the sponsor thinks is still there (Q238009).
+            return self.refuse(header, errors::CALL_FAILED, step);
         }
         if self.evicted.contains(node) {
-            return self.refuse(header, ERROR_NODE_UNKNOWN, step);
+            return self.refuse(header, errors::NODE_NOT_FOUND, step);
         }
-        let _ = applicant;
         self.notice_restart(header, step);
         let state =
             if self.is_busy(node, header.incarnation, step) { OFFER_BUSY } else { OFFER_READY };
         let mut answer = self.header(node, step);
         answer.to_incarnation = header.incarnation;
         let body = Body::Offer { state, members: self.members.bits() };
-        self.send_packet(network, &crate::wire::cluster::Packet { header: answer, body }, step);
+        self.send_packet(network, &Packet { header: answer, body }, step);
     }
 
     pub(super) fn on_join(
@@ -350,13 +323,13 @@ impl Membership {
         let apart = applicant.version_highest < own.version_lowest
             || applicant.version_lowest > own.version_highest;
         let error = if self.evicted.contains(node) {
-            ERROR_NODE_UNKNOWN
+            errors::NODE_NOT_FOUND
         } else if apart {
-            ERROR_VERSION
+            errors::INCOMPATIBLE_VERSIONS
         } else if applicant.account != self.account && step.config.profile.sponsor_keeps_token {
-            ERROR_ACCESS
+            errors::ACCESS_DENIED
         } else if self.is_busy(node, incarnation, step) {
-            ERROR_IN_PROGRESS
+            errors::JOIN_IN_PROGRESS
         } else {
             return self.sponsor(node, incarnation, network, step);
         };
@@ -377,7 +350,7 @@ impl Membership {
         let until = step.now.time + step.config.profile.join_timeout;
         let stage = SponsorStage::Announced;
         self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, stage, until });
-        let message = JoinMessage::Announcement { joiner: joiner.0, incarnation };
+        let message = JoinMessage::Announcement { joiner, incarnation };
         for member in waiting.iter() {
             self.send_join(member, &message, step);
         }
@@ -409,29 +382,29 @@ impl Membership {
             true => self.incarnation,
             false => self.peers[index(node)].incarnation,
         };
-        let members = self.members.iter().map(|node| (node.0, incarnation(node))).collect();
+        let members = self.members.iter().map(|node| (node, incarnation(node))).collect();
         let message = JoinMessage::Snapshot { epoch: self.epoch, sequence, members, bytes: &bytes };
         self.send_join(joiner, &message, step);
     }
 
     /// The join through this node failed (error 5083): the joiner is to begin again.
-    pub fn join_failed(&mut self, joiner: NodeId, error: u32, step: &mut Step<'_>) {
+    pub fn join_failed(&mut self, joiner: NodeId, error: ClusterError, step: &mut Step<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.joiner == joiner) {
             self.end_join(error, step);
         }
     }
 
     /// Ends a join that is not proposed yet.
-    pub(super) fn abort_join(&mut self, error: u32, step: &mut Step<'_>) {
+    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut Step<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.stage != SponsorStage::Proposed) {
             self.end_join(error, step);
         }
     }
 
-    fn end_join(&mut self, error: u32, step: &mut Step<'_>) {
+    fn end_join(&mut self, error: ClusterError, step: &mut Step<'_>) {
         let Some(Sponsoring { joiner, incarnation, .. }) = self.sponsoring.take() else { return };
         self.send_everywhere(joiner, Body::Refusal { error }, step);
-        let message = JoinMessage::End { joiner: joiner.0, incarnation };
+        let message = JoinMessage::End { joiner, incarnation };
         for member in self.members.without(NodeSet::only(step.me)).iter() {
             self.send_join(member, &message, step);
         }
@@ -485,23 +458,21 @@ impl Membership {
                 }
             }
             JoinMessage::Announcement { joiner, incarnation } => {
-                let node = NodeId(joiner);
-                let error = self.announcement(node, incarnation, from, step);
-                self.send_join(from, &JoinMessage::Answer { joiner, incarnation, error }, step);
+                let result = self.announcement(joiner, incarnation, from, step);
+                self.send_join(from, &JoinMessage::Answer { joiner, incarnation, result }, step);
             }
-            JoinMessage::Answer { joiner, incarnation, error } => {
+            JoinMessage::Answer { joiner, incarnation, result } => {
                 let Some(join) = &mut self.sponsoring else { return };
-                if join.joiner.0 != joiner || join.incarnation != incarnation {
+                if join.joiner != joiner || join.incarnation != incarnation {
                     return;
                 }
-                if error != 0 {
+                if let Err(error) = result {
                     return self.abort_join(error, step);
                 }
                 join.waiting.remove(from);
                 self.announced(step);
             }
             JoinMessage::End { joiner, incarnation } => {
-                let joiner = NodeId(joiner);
                 self.pending
                     .take_if(|join| join.joiner == joiner && join.incarnation == incarnation);
                 self.forget_attempt(joiner, incarnation);
@@ -510,14 +481,14 @@ impl Membership {
         }
     }
 
-    /// A member announces a joiner: zero, or why it cannot be.
+    /// A member announces a joiner: welcome, or why it cannot be.
     fn announcement(
         &mut self,
         joiner: NodeId,
         incarnation: u64,
         sponsor: NodeId,
         step: &mut Step<'_>,
-    ) -> u32 {
+    ) -> Result<(), ClusterError> {
         let now = step.now.time;
         let other = |join: &Pending| {
             join.joiner != joiner && self.members.contains(join.sponsor) && join.until > now
@@ -527,7 +498,7 @@ impl Membership {
             || self.sponsoring.is_some()
             || self.pending.as_ref().is_some_and(other);
         if busy || index(joiner) >= self.peers.len() || self.mode != Mode::Member {
-            return ERROR_IN_PROGRESS;
+            return Err(errors::JOIN_IN_PROGRESS);
         }
         if let Some(former) = self.pending.take() {
             self.forget_attempt(former.joiner, former.incarnation);
@@ -535,7 +506,7 @@ impl Membership {
         self.know(joiner, incarnation);
         let until = now + step.config.profile.join_timeout * 4;
         self.pending = Some(Pending { joiner, incarnation, sponsor, until });
-        0
+        Ok(())
     }
 
     /// A regroup has ended: a joiner that is no member by it is none.
@@ -545,7 +516,7 @@ impl Membership {
         }
         match &self.sponsoring {
             Some(join) if self.members.contains(join.joiner) => self.sponsoring = None,
-            _ => self.end_join(ERROR_ABORTED, step),
+            _ => self.end_join(errors::JOIN_ABORTED, step),
         }
     }
 
@@ -564,7 +535,7 @@ impl Membership {
         let former =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
         if self.sponsoring.as_ref().is_some_and(former) {
-            self.abort_join(ERROR_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, step);
         }
         let known = self.peers[index(node)].incarnation;
         if self.members.contains(node) && header.incarnation > known && !self.dead.contains(node) {
@@ -583,13 +554,13 @@ impl Membership {
             || self.pending.as_ref().is_some_and(other)
     }
 
-    pub(super) fn refuse(&self, header: &Header, error: u32, step: &mut Step<'_>) {
+    pub(super) fn refuse(&self, header: &Header, error: ClusterError, step: &mut Step<'_>) {
         let to = NodeId(header.from);
         let mut answer = self.header(to, step);
         answer.to_incarnation = header.incarnation;
         // The answer to another cluster must be one that it reads.
         answer.instance = header.instance;
-        let packet = crate::wire::cluster::Packet { header: answer, body: Body::Refusal { error } };
+        let packet = Packet { header: answer, body: Body::Refusal { error } };
         for network in step.config.internal_networks() {
             self.send_packet(network, &packet, step);
         }
@@ -599,13 +570,11 @@ impl Membership {
     pub(super) fn on_stray_segment(&mut self, header: &Header, step: &mut Step<'_>) {
         let known = self.peers[index(NodeId(header.from))].incarnation;
         if self.mode == Mode::Member && known == 0 && header.to_incarnation == self.incarnation {
-            self.refuse(header, ERROR_NOT_IN_PROGRESS, step);
+            self.refuse(header, errors::JOIN_NOT_IN_PROGRESS, step);
         }
     }
 
     fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut Step<'_>) {
-        let mut body = Vec::new();
-        message.encode(&mut body);
-        self.send_kind(to, KIND_JOIN, body, step);
+        self.send_kind(to, KIND_JOIN, message.to_bytes(), step);
     }
 }

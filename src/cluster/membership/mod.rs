@@ -20,11 +20,10 @@ mod regroup;
 #[cfg(test)]
 mod tests;
 
-use super::ids::{NetworkId, NodeId, NodeSet};
-use super::io::{HaltReason, Observation};
 use super::step::{Notice, Step};
 use crate::base::{SimTime, hash_path};
-use crate::wire::cluster::{Body, Header, KIND_JOIN, Packet, RpcKind};
+use crate::cluster::{HaltReason, NetworkId, NodeId, NodeSet, Observation};
+use crate::wire::cluster::{Body, Header, KIND_JOIN, Packet, RpcKind, Wire, errors};
 use channel::Channel;
 use join::{Joining, Pending, Sponsoring};
 use regroup::{Arbitration, RegroupState};
@@ -98,11 +97,6 @@ struct Heard {
 }
 
 impl Membership {
-    /// Of a service that has just started.
-    pub fn new() -> Membership {
-        Membership::default()
-    }
-
     /// The members as this node sees them; empty before it has joined or formed.
     pub fn members(&self) -> NodeSet {
         self.members
@@ -190,7 +184,7 @@ impl Membership {
 
     /// Sends reliably and in order to a member or to a node that joins; to anyone else nothing is sent.
     pub fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, step: &mut Step<'_>) {
-        self.send_kind(to, kind as u8, body, step);
+        self.send_kind(to, kind.code(), body, step);
     }
 
     fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut Step<'_>) {
@@ -225,7 +219,7 @@ impl Membership {
         }
         if header.instance != instance(step) {
             if let Body::Join(_) | Body::Probe(_) = body {
-                self.refuse(&header, join::ERROR_OTHER_CLUSTER, step);
+                self.refuse(&header, errors::OTHER_CLUSTER, step);
             }
             return;
         }
@@ -261,7 +255,7 @@ impl Membership {
                     step.notice(Notice::ShutdownAnnounced { node: sender });
                 }
             }
-            Body::Probe(applicant) => self.on_probe(&header, network, applicant, step),
+            Body::Probe(_) => self.on_probe(&header, network, step),
             Body::Join(applicant) => self.on_join(&header, network, applicant, step),
             Body::Offer { state, .. } => self.on_offer(&header, network, state, step),
             Body::Refusal { error } => self.on_refusal(&header, error, step),
@@ -303,14 +297,14 @@ impl Membership {
             self.left.insert(node);
             self.start_regroup(self.epoch_now() + 1, step);
         } else if self.sponsoring.as_ref().is_some_and(|joins| joins.joiner == node) {
-            self.abort_join(join::ERROR_ABORTED, step);
+            self.abort_join(errors::JOIN_ABORTED, step);
         }
     }
 
     fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut Step<'_>) {
         if kind == KIND_JOIN {
             self.on_join_message(from, &body, step);
-        } else if let Some(kind) = RpcKind::from_code(kind) {
+        } else if let Ok(kind) = RpcKind::decode(&[kind]) {
             step.notice(Notice::RpcArrived { from, kind, body });
         }
     }

@@ -17,15 +17,13 @@
 //! the latter the quorum lets one live. When anything else fails meanwhile, a regroup with a higher epoch
 //! begins, and overrules this one everywhere.
 
-use super::super::config::QuorumKind;
-use super::super::events::ClusterEvent;
-use super::super::ids::{NetworkId, NodeId, NodeSet};
-use super::super::io::{HaltReason, Observation};
-use super::super::profile::Survival;
-use super::super::step::{Notice, Step};
-use super::{Membership, Mode, clique, index, join};
+use super::{Membership, Mode, clique, index};
 use crate::base::{SimDuration, SimTime};
-use crate::wire::cluster::{Body, Header, Proposal, Regroup, Stage};
+use crate::cluster::step::{Notice, Step};
+use crate::cluster::{
+    ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, Observation, QuorumKind, Survival,
+};
+use crate::wire::cluster::{Body, Header, Proposal, Regroup, Stage, errors};
 
 /// A regroup while it runs.
 #[derive(Debug)]
@@ -142,7 +140,7 @@ impl Membership {
             proposal: None,
             reports: vec![Report { at: now, stage: Stage::Activate, set: 0 }; nodes],
         }));
-        self.abort_join(join::ERROR_ABORTED, step);
+        self.abort_join(errors::JOIN_ABORTED, step);
     }
 
     pub(super) fn on_regroup(

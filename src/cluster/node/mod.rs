@@ -14,24 +14,20 @@ mod control;
 mod custody;
 mod database;
 mod entering;
-mod snapshot;
 
-use super::ClusterEvent;
 use super::checkpoint::Checkpoints;
-use super::config::ClusterConfig;
-use super::database::Database;
 use super::disks::DiskDriver;
 use super::failover::Failover;
 use super::global_update::GlobalUpdates;
-use super::ids::{DiskId, NodeId, NodeSet};
-use super::io::{ClusterError, ClusterInput, ClusterOutput, HaltReason, Part, StartSwitches};
 use super::membership::Membership;
 use super::quorum::Quorum;
 use super::step::{Asker, Notice, Step};
-use super::update::{DbChange, Update};
 use crate::base::{Machine, Now, Outbox, SimTime};
-use crate::wire::cluster::RpcKind;
-use snapshot::Snapshot;
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
+    GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches, Update,
+};
+use crate::wire::cluster::{RpcKind, Snapshot, Wire, errors};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -46,8 +42,9 @@ pub const CLUSDB: &str = "CLUSDB";
 const NOTICES_MAX: u32 = 1 << 20;
 
 /// What the service is doing.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum ServicePhase {
+    #[default]
     Stopped,
     Joining,
     Arbitrating,
@@ -61,12 +58,26 @@ enum ServicePhase {
 pub struct ClusterNode {
     config: Arc<ClusterConfig>,
     me: NodeId,
+    /// The service's threads stand still; its drivers go on.
+    hung: bool,
+    notices: VecDeque<Notice>,
+    service: NodeService,
+}
+
+/// The parts of the service and what stands between them: all that a start begins anew.
+#[derive(Debug, Default)]
+struct NodeService {
+    membership: Membership,
+    disks: DiskDriver,
+    quorum: Quorum,
+    updates: GlobalUpdates,
+    failover: Failover,
+    checkpoints: Checkpoints,
+    database: Database,
     phase: ServicePhase,
     switches: StartSwitches,
     /// How often it has tried to join or form since it was started.
     starts: u32,
-    parts: Parts,
-    notices: VecDeque<Notice>,
     /// When the node's own copy of the database is written next.
     flush: Option<SimTime>,
     /// What a sponsor sent, until this node is a member.
@@ -77,54 +88,12 @@ pub struct ClusterNode {
     held_logs: VecDeque<(u64, Vec<DbChange>)>,
     /// The quorum's files are closed, and its disk is being given back: the last step of an orderly stop.
     giving_quorum: bool,
-    /// The service's threads stand still; its drivers go on.
-    hung: bool,
     /// This node is the owner of the quorum and has given its disk back: the update that names another owner
     /// is on its way.
     quorum_given: bool,
     /// The quorum's disk is to be given up as soon as no regroup runs; whether in order.
     quorum_give: Option<bool>,
 }
-
-/// The parts of a running service.
-#[derive(Debug)]
-struct Parts {
-    membership: Membership,
-    disks: DiskDriver,
-    quorum: Quorum,
-    updates: GlobalUpdates,
-    failover: Failover,
-    checkpoints: Checkpoints,
-    database: Database,
-}
-
-impl Parts {
-    fn new(start: u32) -> Parts {
-        Parts {
-            membership: Membership::new(),
-            disks: DiskDriver::default(),
-            quorum: Quorum::default(),
-            updates: GlobalUpdates::new(start),
-            failover: Failover::default(),
-            checkpoints: Checkpoints::default(),
-            database: Database::default(),
-        }
-    }
-}
-
-/// What a part is handed; borrows nothing that a part is.
-macro_rules! step {
-    ($node:expr, $now:expr, $out:expr) => {
-        &mut Step {
-            now: $now,
-            config: &$node.config,
-            me: $node.me,
-            out: $out,
-            notices: &mut $node.notices,
-        }
-    };
-}
-use step;
 
 /// Looking.
 impl ClusterNode {
@@ -133,19 +102,9 @@ impl ClusterNode {
         ClusterNode {
             config,
             me,
-            phase: ServicePhase::Stopped,
-            switches: StartSwitches::default(),
-            starts: 0,
-            parts: Parts::new(0),
-            notices: VecDeque::new(),
-            flush: None,
-            snapshot: None,
-            sponsored: BTreeMap::new(),
-            held_logs: VecDeque::new(),
-            giving_quorum: false,
             hung: false,
-            quorum_given: false,
-            quorum_give: None,
+            notices: VecDeque::new(),
+            service: NodeService::default(),
         }
     }
 
@@ -168,49 +127,42 @@ impl ClusterNode {
 
     /// Whether the service runs, maybe not yet as a member.
     pub fn runs(&self) -> bool {
-        self.phase != ServicePhase::Stopped
+        self.service.phase != ServicePhase::Stopped
     }
 
     /// Whether it is a member of a cluster.
     pub fn is_member(&self) -> bool {
-        matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
+        self.service.is_member()
     }
 
     /// The members as it sees them.
     pub fn members(&self) -> NodeSet {
-        self.parts.membership.members()
+        self.service.membership.members()
     }
 
     /// Whether a node is paused, as far as this one knows.
     pub fn is_paused(&self, node: NodeId) -> bool {
-        self.parts.failover.is_paused(node)
+        self.service.failover.is_paused(node)
     }
 
     /// Its copy of the cluster database.
     pub fn database(&self) -> &Database {
-        &self.parts.database
+        &self.service.database
     }
 
     /// What its database says of a resource; `None` if there is none.
-    pub fn resource(&self, resource: super::ResourceId) -> Option<&super::ResourceConfig> {
-        self.parts.failover.resource_config(resource)
+    pub fn resource(&self, resource: ResourceId) -> Option<&ResourceConfig> {
+        self.service.failover.resource_config(resource)
     }
 
     /// The resources of a group in its database, in the order of their numbers.
-    pub fn resources_of(
-        &self,
-        group: super::GroupId,
-    ) -> impl Iterator<Item = super::ResourceId> + '_ {
-        self.parts.failover.resources_of(group)
+    pub fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
+        self.service.failover.resources_of(group)
     }
 
     /// The node that holds the quorum resource, as far as this one knows.
     pub fn quorum_owner(&self) -> Option<NodeId> {
-        self.parts.quorum.owner()
-    }
-
-    fn quorum_disk(&self) -> Option<DiskId> {
-        self.config.quorum_disk()
+        self.service.quorum.owner()
     }
 }
 
@@ -219,56 +171,35 @@ impl Machine for ClusterNode {
     type Output = ClusterOutput;
 
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
+        let ClusterNode { config, me, hung, notices, service } = self;
+        let step = &mut Step { now, config, me: *me, out, notices };
         if let ClusterInput::Start { hive, switches } = input {
-            self.start(hive, switches, now, out);
-        } else if self.hung {
-            return self.driver_input(input, now, out);
-        } else if self.phase != ServicePhase::Stopped {
-            self.input(input, now, out);
+            service.start(hive, switches, step);
+        } else if *hung {
+            return service.driver_input(input, step);
+        } else if service.phase != ServicePhase::Stopped {
+            service.input(input, step);
         } else if let ClusterInput::Control { request, .. } = input {
-            control::refuse(request, control::SERVICE_NOT_ACTIVE, out);
+            control::refuse(request, errors::SERVICE_NOT_ACTIVE, step);
         }
-        self.pass_on(now, out);
+        service.pass_on(step);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
-        if self.phase == ServicePhase::Stopped {
-            return;
+        let ClusterNode { config, me, hung, notices, service } = self;
+        let step = &mut Step { now, config, me: *me, out, notices };
+        match (service.phase, hung) {
+            (ServicePhase::Stopped, _) => {}
+            (_, true) => service.driver_deadline(step),
+            (_, false) => service.on_deadline(step),
         }
-        if self.hung {
-            return self.driver_deadline(now, out);
-        }
-        let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        let parts = &mut self.parts;
-        if due(parts.membership.next_deadline()) {
-            parts.membership.on_deadline(step!(self, now, out));
-        }
-        if due(parts.disks.next_deadline()) {
-            parts.disks.on_deadline(step!(self, now, out));
-        }
-        if due(parts.quorum.next_deadline()) {
-            let (database, disks) = (&parts.database, &mut parts.disks);
-            parts.quorum.on_deadline(database, disks, step!(self, now, out));
-        }
-        self.pass_on(now, out);
-        let parts = &mut self.parts;
-        if due(parts.failover.next_deadline()) {
-            parts.failover.on_deadline(step!(self, now, out));
-        }
-        if due(parts.checkpoints.next_deadline()) {
-            parts.checkpoints.on_deadline(step!(self, now, out));
-        }
-        if due(self.flush) && self.is_member() {
-            self.write_database(now, out);
-        }
-        self.pass_on(now, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        if self.phase == ServicePhase::Stopped {
+        if !self.runs() {
             return None;
         }
-        let parts = &self.parts;
+        let parts = &self.service;
         if self.hung {
             let drivers = [parts.membership.driver_deadline(), parts.disks.next_deadline()];
             return drivers.into_iter().flatten().min();
@@ -279,305 +210,295 @@ impl Machine for ClusterNode {
             parts.quorum.next_deadline(),
             parts.failover.next_deadline(),
             parts.checkpoints.next_deadline(),
-            self.flush,
+            parts.flush,
         ];
         all.into_iter().flatten().min()
     }
 }
 
 /// Inputs.
-impl ClusterNode {
-    fn start(
-        &mut self,
-        hive: Option<&[u8]>,
-        switches: StartSwitches,
-        now: Now,
-        out: &mut Outbox<ClusterOutput>,
-    ) {
+impl NodeService {
+    fn is_member(&self) -> bool {
+        matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
+    }
+
+    fn on_deadline(&mut self, step: &mut Step<'_>) {
+        let now = step.now.time;
+        let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
+        if due(self.membership.next_deadline()) {
+            self.membership.on_deadline(step);
+        }
+        if due(self.disks.next_deadline()) {
+            self.disks.on_deadline(step);
+        }
+        if due(self.quorum.next_deadline()) {
+            let (database, disks) = (&self.database, &mut self.disks);
+            self.quorum.on_deadline(database, disks, step);
+        }
+        self.pass_on(step);
+        if due(self.failover.next_deadline()) {
+            self.failover.on_deadline(step);
+        }
+        if due(self.checkpoints.next_deadline()) {
+            self.checkpoints.on_deadline(step);
+        }
+        if due(self.flush) && self.is_member() {
+            self.write_database(step);
+        }
+        self.pass_on(step);
+    }
+
+    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, step: &mut Step<'_>) {
         if self.phase != ServicePhase::Stopped {
             return;
         }
         // Two starts of a service are never within the same hundredth of a second.
-        self.parts = Parts::new((now.time.0 / 10_000_000) as u32);
-        self.notices.clear();
-        (self.flush, self.snapshot) = (None, None);
-        (self.giving_quorum, self.quorum_given, self.quorum_give) = (false, false, None);
-        self.sponsored.clear();
-        self.held_logs.clear();
-        self.switches = switches;
-        self.starts = 1;
+        let updates = GlobalUpdates::new((step.now.time.0 / 10_000_000) as u32);
+        *self = NodeService { updates, switches, starts: 1, ..NodeService::default() };
+        step.notices.clear();
         let database = match hive {
-            None => Ok(Database::initial(&self.config)),
+            None => Ok(Database::initial(step.config)),
             Some(bytes) => Database::load(bytes),
         };
         let Ok(database) = database else {
-            out.push(ClusterOutput::Log(ClusterEvent::DatabaseNotOpened));
-            out.push(ClusterOutput::Log(ClusterEvent::Fatal { error: 1017 }));
-            return out.push(ClusterOutput::Halted(HaltReason::CannotStart));
+            step.log(ClusterEvent::DatabaseNotOpened);
+            step.log(ClusterEvent::Fatal { error: ClusterError(1017) });
+            return step.out.push(ClusterOutput::Halted(HaltReason::CannotStart));
         };
-        self.parts.database = database;
-        self.parts.quorum.start(switches);
+        self.database = database;
+        self.quorum.start(switches);
         self.phase = ServicePhase::Joining;
-        self.parts.membership.set_account(switches.account);
-        self.parts.membership.set_voters(switches.force_quorum);
-        self.parts.membership.join(step!(self, now, out));
+        self.membership.set_account(switches.account);
+        self.membership.set_voters(switches.force_quorum);
+        self.membership.join(step);
     }
 
-    fn input(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
+    fn input(&mut self, input: ClusterInput<'_>, step: &mut Step<'_>) {
         match input {
             ClusterInput::Start { .. } => {}
-            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, now, out),
+            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, step),
             ClusterInput::Datagram { network, from, bytes } => {
-                self.parts.membership.datagram(network, from, bytes, step!(self, now, out));
+                self.membership.datagram(network, from, bytes, step);
             }
             ClusterInput::Interface { network, works } => {
-                self.parts.quorum.interface(network, works);
-                self.parts.membership.interface(network, works, step!(self, now, out));
+                self.quorum.interface(network, works);
+                self.membership.interface(network, works, step);
             }
             ClusterInput::Scsi { ticket, result } => match ticket.part {
-                Part::Disks => self.parts.disks.scsi(ticket, result, step!(self, now, out)),
+                Part::Disks => self.disks.scsi(ticket, result, step),
                 Part::Quorum => {
-                    let disks = &mut self.parts.disks;
-                    self.parts.quorum.scsi(ticket, result, disks, step!(self, now, out));
+                    let disks = &mut self.disks;
+                    self.quorum.scsi(ticket, result, disks, step);
                 }
                 _ => {}
             },
             ClusterInput::File { ticket, result } => {
                 if ticket.part == Part::Quorum {
-                    let database = &self.parts.database;
-                    self.parts.quorum.file(ticket, result, database, step!(self, now, out));
+                    let database = &self.database;
+                    self.quorum.file(ticket, result, database, step);
                 }
             }
             ClusterInput::Registry { ticket, reply } => {
                 if ticket.part == Part::Checkpoints {
-                    self.parts.checkpoints.registry(ticket, reply, step!(self, now, out));
+                    self.checkpoints.registry(ticket, reply, step);
                 }
             }
             ClusterInput::Resource { resource, event } => {
-                self.parts.failover.resource(resource, event, step!(self, now, out));
+                self.failover.resource(resource, event, step);
             }
-            ClusterInput::Control { request, control } => {
-                self.control(request, control, now, out);
-            }
+            ClusterInput::Control { request, control } => self.control(request, control, step),
         }
     }
 
-    fn stop(&mut self, shutting_down: bool, now: Now, out: &mut Outbox<ClusterOutput>) {
+    fn stop(&mut self, shutting_down: bool, step: &mut Step<'_>) {
         match self.phase {
             ServicePhase::Stopped | ServicePhase::Leaving => {}
             ServicePhase::Joining | ServicePhase::Arbitrating | ServicePhase::Forming => {
-                self.parts.disks.halt(step!(self, now, out));
-                self.stopped(out);
+                self.disks.halt(step);
+                self.stopped(step);
             }
             ServicePhase::Member => {
                 self.phase = ServicePhase::Leaving;
-                if shutting_down && self.config.profile.trusts_announced_shutdown {
-                    self.parts.membership.announce_shutdown(step!(self, now, out));
+                if shutting_down && step.config.profile.trusts_announced_shutdown {
+                    self.membership.announce_shutdown(step);
                 }
                 if shutting_down {
-                    self.parts.membership.stop_heartbeats();
+                    self.membership.stop_heartbeats();
                 }
-                self.parts.failover.stop(shutting_down, step!(self, now, out));
+                self.failover.stop(shutting_down, step);
             }
         }
     }
 
-    fn stopped(&mut self, out: &mut Outbox<ClusterOutput>) {
+    fn stopped(&mut self, step: &mut Step<'_>) {
         self.phase = ServicePhase::Stopped;
-        self.notices.clear();
-        out.push(ClusterOutput::Log(ClusterEvent::ServiceStopped));
-        out.push(ClusterOutput::Stopped);
+        step.notices.clear();
+        step.log(ClusterEvent::ServiceStopped);
+        step.out.push(ClusterOutput::Stopped);
     }
 
     /// The service ends at once.
-    fn halt(&mut self, reason: HaltReason, now: Now, out: &mut Outbox<ClusterOutput>) {
-        self.parts.failover.halt(step!(self, now, out));
-        self.parts.disks.halt(step!(self, now, out));
+    fn halt(&mut self, reason: HaltReason, step: &mut Step<'_>) {
+        self.failover.halt(step);
+        self.disks.halt(step);
         if reason == HaltReason::CannotStart {
-            out.push(ClusterOutput::Log(ClusterEvent::CannotJoinOrForm));
+            step.log(ClusterEvent::CannotJoinOrForm);
         }
-        out.push(ClusterOutput::Log(ClusterEvent::HadToStop));
+        step.log(ClusterEvent::HadToStop);
         self.phase = ServicePhase::Stopped;
-        self.notices.clear();
-        out.push(ClusterOutput::Halted(reason));
+        step.notices.clear();
+        step.out.push(ClusterOutput::Halted(reason));
     }
 }
 
 /// The drivers of a service that hangs.
-impl ClusterNode {
-    fn driver_input(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let parts = &mut self.parts;
+impl NodeService {
+    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut Step<'_>) {
         match input {
             ClusterInput::Datagram { network, from, bytes } => {
-                parts.membership.driver_datagram(network, from, bytes, step!(self, now, out));
+                self.membership.driver_datagram(network, from, bytes, step);
             }
             ClusterInput::Scsi { ticket, result } if ticket.part == Part::Disks => {
-                parts.disks.scsi(ticket, result, step!(self, now, out));
+                self.disks.scsi(ticket, result, step);
             }
             _ => {}
         }
     }
 
-    fn driver_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        let parts = &mut self.parts;
-        if due(parts.membership.driver_deadline()) {
-            parts.membership.send_heartbeats(step!(self, now, out));
+    fn driver_deadline(&mut self, step: &mut Step<'_>) {
+        let now = step.now.time;
+        let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
+        if due(self.membership.driver_deadline()) {
+            self.membership.send_heartbeats(step);
         }
-        if due(parts.disks.next_deadline()) {
-            parts.disks.on_deadline(step!(self, now, out));
+        if due(self.disks.next_deadline()) {
+            self.disks.on_deadline(step);
         }
     }
 }
 
 /// Notices.
-impl ClusterNode {
+impl NodeService {
     /// Passes on what the parts have told, and what that makes others tell, until nobody tells anything.
-    fn pass_on(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
+    fn pass_on(&mut self, step: &mut Step<'_>) {
         for _ in 0..NOTICES_MAX {
-            if self.notices.is_empty() && self.quorum_give.is_some() {
-                self.give_quorum_at_last(now, out);
+            if step.notices.is_empty() && self.quorum_give.is_some() {
+                self.give_quorum_at_last(step);
             }
-            let Some(notice) = self.notices.pop_front() else { return };
+            let Some(notice) = step.notices.pop_front() else { return };
             if self.phase == ServicePhase::Stopped {
-                self.notices.clear();
+                step.notices.clear();
                 return;
             }
-            self.notice(notice, now, out);
+            self.notice(notice, step);
         }
         panic!("parts of the cluster service tell each other things for ever");
     }
 
-    fn notice(&mut self, notice: Notice, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let quorum_disk = self.quorum_disk();
-        let parts = &mut self.parts;
+    fn notice(&mut self, notice: Notice, step: &mut Step<'_>) {
+        let quorum_disk = step.config.quorum_disk();
         match notice {
-            Notice::Rpc { to, kind, body } => {
-                parts.membership.send(to, kind, body, step!(self, now, out));
-            }
-            Notice::RpcArrived { from, kind, body } => self.rpc(from, kind, &body, now, out),
+            Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, step),
+            Notice::RpcArrived { from, kind, body } => self.rpc(from, kind, &body, step),
             Notice::Arbitrate => {
-                let all = (parts.membership.partition(), parts.membership.epoch());
-                parts.quorum.arbitrate(all, &mut parts.disks, step!(self, now, out));
+                let all = (self.membership.partition(), self.membership.epoch());
+                self.quorum.arbitrate(all, &mut self.disks, step);
             }
             Notice::MembersChanged { members, left, quorum_owner, epoch } => {
-                parts.updates.members_changed(members, epoch, step!(self, now, out));
-                self.members_changed((members, epoch), left, quorum_owner, now, out);
+                self.updates.members_changed(members, epoch, step);
+                self.members_changed((members, epoch), left, quorum_owner, step);
             }
-            Notice::ShutdownAnnounced { node } => parts.quorum.announced_shutdown(node),
-            Notice::NoSponsor => self.form(now, out),
-            Notice::JoinRefused { error } => {
-                out.push(ClusterOutput::Log(ClusterEvent::Fatal { error }));
-                self.halt(HaltReason::CannotStart, now, out);
+            Notice::ShutdownAnnounced { node } => self.quorum.announced_shutdown(node),
+            Notice::NoSponsor => self.form(step),
+            Notice::JoinRefused { error } | Notice::CannotForm { error } => {
+                step.log(ClusterEvent::Fatal { error });
+                self.halt(HaltReason::CannotStart, step);
             }
             Notice::SnapshotWanted { joiner } => {
-                let sequence = parts.updates.sequence();
-                let bytes = Snapshot::of(parts).encode();
-                parts.membership.send_snapshot(joiner, sequence, bytes, step!(self, now, out));
+                let snapshot = Snapshot {
+                    hive: self.database.save(),
+                    updates: self.updates.snapshot(),
+                    failover: self.failover.snapshot(),
+                    quorum_owner: self.quorum.owner(),
+                };
+                let sequence = self.updates.sequence();
+                let bytes = snapshot.to_bytes();
+                self.membership.send_snapshot(joiner, sequence, bytes, step);
             }
             Notice::SnapshotArrived { members, sequence, bytes } => {
-                self.load_snapshot(members, sequence, &bytes, now, out);
+                self.load_snapshot(members, sequence, &bytes, step);
             }
-            Notice::Arbitrated { won } => self.arbitrated(won, now, out),
+            Notice::Arbitrated { won } => self.arbitrated(won, step),
             Notice::DiskOnline { disk, ok } => {
                 if ok {
                     self.quorum_given &= Some(disk) != quorum_disk;
-                    parts.quorum.disk_online(disk, &parts.database, step!(self, now, out));
-                    self.write_held_logs(now, out);
+                    self.quorum.disk_online(disk, &self.database, step);
+                    self.write_held_logs(step);
                 } else {
-                    parts.quorum.disk_failed(disk, step!(self, now, out));
+                    self.quorum.disk_failed(disk, step);
                 }
-                let parts = &mut self.parts;
                 if self.phase != ServicePhase::Forming {
-                    parts.failover.disk_online(disk, ok, step!(self, now, out));
+                    self.failover.disk_online(disk, ok, step);
                 }
             }
-            Notice::DiskOffline { disk } => self.disk_offline(disk, now, out),
-            Notice::ReservationLost { disk } => match Some(disk) == self.quorum_disk() {
-                true => self.halt(HaltReason::LostQuorum, now, out),
-                false => self.parts.failover.disk_lost(disk, step!(self, now, out)),
+            Notice::DiskOffline { disk } => self.disk_offline(disk, step),
+            Notice::ReservationLost { disk } => match Some(disk) == step.config.quorum_disk() {
+                true => self.halt(HaltReason::LostQuorum, step),
+                false => self.failover.disk_lost(disk, step),
             },
             Notice::DatabaseReady { epoch, sequence, hive } => {
-                self.formed(epoch, sequence, &hive, now, out);
+                self.formed(epoch, sequence, &hive, step);
             }
-            Notice::CannotForm { error } => {
-                out.push(ClusterOutput::Log(ClusterEvent::Fatal { error }));
-                self.halt(HaltReason::CannotStart, now, out);
-            }
-            Notice::Logged { sequence, ok } => {
-                let logged = match ok {
-                    true => Ok(()),
-                    false => Err(ClusterError(parts.quorum.last_error())),
-                };
-                parts.updates.logged(sequence, logged, step!(self, now, out));
-            }
-            Notice::QuorumClosed => self.quorum_closed(now, out),
+            Notice::Logged { sequence, result } => self.updates.logged(sequence, result, step),
+            Notice::QuorumClosed => self.quorum_closed(step),
             Notice::QuorumFile { ticket, path, operation } => {
-                parts.quorum.file_request(ticket, path, operation, step!(self, now, out));
+                self.quorum.file_request(ticket, path, operation, step);
             }
             Notice::QuorumFileDone { ticket, result } => {
-                parts.checkpoints.file_done(ticket, result, step!(self, now, out));
+                self.checkpoints.file_done(ticket, result, step);
             }
-            Notice::Apply { sequence, update } => self.apply(sequence, update, now, out),
+            Notice::Apply { sequence, update } => self.apply(sequence, update, step),
             Notice::WriteLog { sequence, changes } => {
                 self.held_logs.push_back((sequence, changes));
-                self.write_held_logs(now, out);
+                self.write_held_logs(step);
             }
-            Notice::Proposed { asker, result } => self.proposed(asker, result, now, out),
+            Notice::Proposed { asker, result } => self.proposed(asker, result, step),
             Notice::Propose { asker, update } => {
                 if let (Asker::Node(number), Update::NodeUp { node, .. }) = (asker, &update) {
                     self.sponsored.insert(number, *node);
                 }
-                parts.updates.propose(asker, update, step!(self, now, out));
+                self.updates.propose(asker, update, step);
             }
-            Notice::RestoreKeys { resource } => {
-                parts.checkpoints.restore(resource, step!(self, now, out));
-            }
-            Notice::Restored { resource } => {
-                parts.failover.restored(resource, step!(self, now, out));
-            }
-            Notice::WatchKeys { resource } => {
-                parts.checkpoints.watch(resource, step!(self, now, out));
-            }
-            Notice::SaveKeys { resource, save } => {
-                parts.checkpoints.close(resource, save, step!(self, now, out));
-            }
-            Notice::Saved { resource } => parts.failover.saved(resource, step!(self, now, out)),
+            Notice::RestoreKeys { resource } => self.checkpoints.restore(resource, step),
+            Notice::Restored { resource } => self.failover.restored(resource, step),
+            Notice::WatchKeys { resource } => self.checkpoints.watch(resource, step),
+            Notice::SaveKeys { resource, save } => self.checkpoints.close(resource, save, step),
+            Notice::Saved { resource } => self.failover.saved(resource, step),
             Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
-                parts.disks.take(disk, skip_chkdsk, conditional_mount, step!(self, now, out));
+                self.disks.take(disk, skip_chkdsk, conditional_mount, step);
             }
-            Notice::GiveDisk { disk, orderly } => self.give_disk(disk, orderly, now, out),
+            Notice::GiveDisk { disk, orderly } => self.give_disk(disk, orderly, step),
             Notice::AllOffline => {
-                let database = &parts.database;
-                parts.quorum.close(database, step!(self, now, out));
+                let database = &self.database;
+                self.quorum.close(database, step);
             }
-            Notice::GroupMoved { group, to } => self.group_moved(group, to, now, out),
+            Notice::GroupMoved { group, to } => self.group_moved(group, to, step),
             Notice::DeleteResource { asker, resource } => {
-                self.delete_resource(asker, resource, now, out);
+                self.delete_resource(asker, resource, step);
             }
             Notice::AddCheckpoint { asker, resource, key } => {
-                self.add_checkpoint(asker, resource, &key, now, out);
+                self.add_checkpoint(asker, resource, &key, step);
             }
-            Notice::Halt(reason) => self.halt(reason, now, out),
+            Notice::Halt(reason) => self.halt(reason, step),
         }
     }
 
-    fn rpc(
-        &mut self,
-        from: NodeId,
-        kind: RpcKind,
-        body: &[u8],
-        now: Now,
-        out: &mut Outbox<ClusterOutput>,
-    ) {
-        let parts = &mut self.parts;
+    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut Step<'_>) {
         match kind {
-            RpcKind::GlobalUpdate => parts.updates.rpc(from, body, step!(self, now, out)),
-            RpcKind::Failover | RpcKind::Control => {
-                parts.failover.rpc(from, body, step!(self, now, out));
-            }
-            RpcKind::QuorumFile => parts.quorum.rpc(from, body, step!(self, now, out)),
-            RpcKind::Checkpoint => self.checkpoint_rpc(body, now, out),
+            RpcKind::GlobalUpdate => self.updates.rpc(from, body, step),
+            RpcKind::Failover => self.failover.rpc(from, body, step),
+            RpcKind::QuorumFile => self.quorum.rpc(from, body, step),
+            RpcKind::Checkpoint => self.checkpoint_rpc(body, step),
         }
     }
 }

@@ -10,11 +10,9 @@
 //! [`arbitration_min`](crate::cluster::ClusterProfile::arbitration_min).
 
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::ClusterEvent;
 use crate::cluster::disks::DiskDriver;
-use crate::cluster::ids::DiskId;
-use crate::cluster::io::{Observation, Part, ScsiCommand, ScsiResult, Ticket};
 use crate::cluster::step::{Notice, Step};
+use crate::cluster::{ClusterEvent, DiskId, Observation, Part, ScsiCommand, ScsiResult, Ticket};
 
 /// An arbitration for the quorum disk.
 #[derive(Debug, Default)]

@@ -6,11 +6,9 @@
 
 use super::volume::{Outcome, Work};
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::ids::NodeId;
-use crate::cluster::io::Ticket;
-use crate::cluster::step::{Notice, QuorumFileOperation, QuorumFileResult, Step};
-use crate::cluster::update::Reader;
-use crate::wire::cluster::RpcKind;
+use crate::cluster::step::{Notice, Step};
+use crate::cluster::{NodeId, Ticket};
+use crate::wire::cluster::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::BTreeMap;
 
 /// Requests of this node that may be open, and requests of others that may wait here. A node has a few
@@ -94,8 +92,9 @@ impl Files {
                 let work = work(&request.operation);
                 tasks.push(Task { purpose: For::Me(*number), path: request.path.clone(), work });
             } else {
-                let body = encode_request(*number, &request.path, &request.operation);
-                step.notice(Notice::Rpc { to, kind: RpcKind::QuorumFile, body });
+                let (path, operation) = (request.path.clone(), request.operation.clone());
+                let message = FileMessage::Request { number: *number, path, operation };
+                step.send(to, RpcKind::QuorumFile, &message);
             }
         }
         if is_here {
@@ -122,15 +121,15 @@ impl Files {
 
     /// A message of another node.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
-        match decode(body) {
-            Some(Message::Request(number, path, operation)) => {
+        match FileMessage::decode(body) {
+            Ok(FileMessage::Request { number, path, operation }) => {
                 if self.theirs.len() < REQUESTS_MAX {
                     self.theirs.push((from, number, path, operation));
                 } else {
-                    answer(from, number, &QuorumFileResult::Failed, step);
+                    answer(from, number, QuorumFileResult::Failed, step);
                 }
             }
-            Some(Message::NotHere(number)) => {
+            Ok(FileMessage::NotHere { number }) => {
                 // The owner moved on; whoever has it now tells by becoming owner.
                 if let Some(request) = self.mine.get_mut(&number)
                     && request.asked == Some(from)
@@ -138,21 +137,19 @@ impl Files {
                     (request.asked, request.rest) = (None, Some(step.now.time + RETRY));
                 }
             }
-            Some(Message::Answer(number, result))
+            Ok(FileMessage::Answer { number, result })
                 if self.mine.get(&number).is_some_and(|r| r.asked == Some(from)) =>
             {
                 self.finish(number, result, step);
             }
-            Some(Message::Answer(..)) | None => {}
+            Ok(FileMessage::Answer { .. }) | Err(_) => {}
         }
     }
 
     /// Requests that came although this node does not hold the quorum are sent back.
     pub fn send_back(&mut self, step: &mut Step<'_>) {
         for (node, number, ..) in std::mem::take(&mut self.theirs) {
-            let mut body = vec![2];
-            body.extend_from_slice(&number.to_le_bytes());
-            step.notice(Notice::Rpc { to: node, kind: RpcKind::QuorumFile, body });
+            step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
     }
 
@@ -161,7 +158,8 @@ impl Files {
     pub fn ended(&mut self, purpose: For, outcome: Outcome, again: bool, step: &mut Step<'_>) {
         let result = match outcome {
             Outcome::Done => QuorumFileResult::Done,
-            Outcome::Content(bytes) => QuorumFileResult::Content(bytes),
+            Outcome::Content(None) => QuorumFileResult::Missing,
+            Outcome::Content(Some(bytes)) => QuorumFileResult::Content(bytes),
             Outcome::Full => QuorumFileResult::Full,
             Outcome::Failed | Outcome::Names(_) => QuorumFileResult::Failed,
         };
@@ -172,7 +170,7 @@ impl Files {
                 }
             }
             For::Me(number) => self.finish(number, result, step),
-            For::Other(node, number) => answer(node, number, &result, step),
+            For::Other(node, number) => answer(node, number, result, step),
         }
     }
 
@@ -215,81 +213,6 @@ fn work(operation: &QuorumFileOperation) -> Work {
     }
 }
 
-enum Message {
-    Request(u32, String, QuorumFileOperation),
-    NotHere(u32),
-    Answer(u32, QuorumFileResult),
-}
-
-fn put(bytes: &[u8], out: &mut Vec<u8>) {
-    out.extend_from_slice(&(bytes.len() as u32).to_le_bytes());
-    out.extend_from_slice(bytes);
-}
-
-fn encode_request(number: u32, path: &str, operation: &QuorumFileOperation) -> Vec<u8> {
-    let mut out = vec![1];
-    out.extend_from_slice(&number.to_le_bytes());
-    put(path.as_bytes(), &mut out);
-    let (code, bytes): (u8, &[u8]) = match operation {
-        QuorumFileOperation::Read => (1, &[]),
-        QuorumFileOperation::Replace(bytes) => (2, bytes),
-        QuorumFileOperation::Overwrite(bytes) => (3, bytes),
-        QuorumFileOperation::Delete => (4, &[]),
-        QuorumFileOperation::DeleteTree => (5, &[]),
-    };
-    out.push(code);
-    out.extend_from_slice(bytes);
-    out
-}
-
-fn answer(to: NodeId, number: u32, result: &QuorumFileResult, step: &mut Step<'_>) {
-    let mut body = vec![3];
-    body.extend_from_slice(&number.to_le_bytes());
-    let (code, bytes): (u8, &[u8]) = match result {
-        QuorumFileResult::Done => (1, &[]),
-        QuorumFileResult::Content(None) => (2, &[]),
-        QuorumFileResult::Content(Some(bytes)) => (3, bytes),
-        QuorumFileResult::Full => (4, &[]),
-        QuorumFileResult::Failed => (5, &[]),
-    };
-    body.push(code);
-    body.extend_from_slice(bytes);
-    step.notice(Notice::Rpc { to, kind: RpcKind::QuorumFile, body });
-}
-
-fn decode(body: &[u8]) -> Option<Message> {
-    let mut reader = Reader::new(body);
-    let kind = reader.u8().ok()?;
-    let number = reader.u32().ok()?;
-    match kind {
-        1 => {
-            let path = std::str::from_utf8(reader.bytes().ok()?).ok()?.to_owned();
-            let code = reader.u8().ok()?;
-            let bytes = reader.rest().to_vec();
-            let operation = match code {
-                1 => QuorumFileOperation::Read,
-                2 => QuorumFileOperation::Replace(bytes),
-                3 => QuorumFileOperation::Overwrite(bytes),
-                4 => QuorumFileOperation::Delete,
-                5 => QuorumFileOperation::DeleteTree,
-                _ => return None,
-            };
-            Some(Message::Request(number, path, operation))
-        }
-        2 => Some(Message::NotHere(number)),
-        3 => {
-            let code = reader.u8().ok()?;
-            let bytes = reader.rest();
-            let result = match code {
-                1 => QuorumFileResult::Done,
-                2 => QuorumFileResult::Content(None),
-                3 => QuorumFileResult::Content(Some(bytes.to_vec())),
-                4 => QuorumFileResult::Full,
-                5 => QuorumFileResult::Failed,
-                _ => return None,
-            };
-            Some(Message::Answer(number, result))
-        }
-        _ => None,
-    }
+fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut Step<'_>) {
+    step.send(to, RpcKind::QuorumFile, &FileMessage::Answer { number, result });
 }

@@ -12,10 +12,9 @@ use super::Purpose;
 use super::log::{self, Checkpoint, Record};
 use super::volume::{Outcome, Volume, Work};
 use crate::base::SimTime;
-use crate::cluster::database::Database;
-use crate::cluster::io::HaltReason;
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::{ClusterEvent, DiskId};
+use crate::cluster::{ClusterError, ClusterEvent, Database, DiskId, HaltReason};
+use crate::wire::cluster::errors;
 use std::collections::VecDeque;
 
 /// Path of the log.
@@ -27,12 +26,6 @@ pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";
 /// Jobs that may wait. One global update is under way at a time, so a few wait at most; a peer that sends
 /// more is refused.
 const JOBS_MAX: usize = 256;
-
-/// Errors of winerror.h.
-pub(super) const RECORD_EXCEEDS_MAX: u32 = 5030;
-pub(super) const LOG_EXCEEDS_MAX: u32 = 5031;
-pub(super) const NOT_ENOUGH_SPACE: u32 = 5033;
-pub(super) const LOG_NOT_USABLE: u32 = 5028;
 
 /// The quorum log of the node that holds the quorum.
 #[derive(Debug, Default)]
@@ -63,8 +56,6 @@ pub(super) struct Journal {
     timer: Option<SimTime>,
     /// The last checkpoint of this service is made, or could not be.
     is_closing: bool,
-    /// Why the last change was not logged.
-    pub error: u32,
     /// The epoch of the membership this node is in.
     pub epoch: u64,
     /// The registry does not answer (to be injected: Q238173).
@@ -124,7 +115,7 @@ struct Saving {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Told {
     /// The checkpoint of the node that forms is made, or could not be (a Windows error).
-    Formed(Result<(), u32>),
+    Formed(Result<(), ClusterError>),
 }
 
 impl Journal {
@@ -172,8 +163,7 @@ impl Journal {
     /// Asks for a change to be logged.
     pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut Step<'_>) {
         if self.jobs.len() >= JOBS_MAX {
-            self.error = NOT_ENOUGH_SPACE;
-            return step.notice(Notice::Logged { sequence, ok: false });
+            return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
         }
         self.jobs.push_back(Job::Change { sequence, body });
     }
@@ -237,7 +227,7 @@ impl Journal {
             | Doing::Reset { saving: Saving { then: Some((sequence, _)), .. }, .. },
         ) = done
         {
-            step.notice(Notice::Logged { sequence, ok: true });
+            step.notice(Notice::Logged { sequence, result: Ok(()) });
         }
         for job in jobs {
             self.forget_job(job, step);
@@ -245,7 +235,6 @@ impl Journal {
         *self = Journal {
             wanted: self.wanted,
             recent: std::mem::take(&mut self.recent),
-            error: self.error,
             epoch: self.epoch,
             max: self.max,
             registry_fails: self.registry_fails,
@@ -255,7 +244,9 @@ impl Journal {
 
     fn forget_job(&mut self, job: Job, step: &mut Step<'_>) {
         match job {
-            Job::Change { sequence, .. } => step.notice(Notice::Logged { sequence, ok: true }),
+            Job::Change { sequence, .. } => {
+                step.notice(Notice::Logged { sequence, result: Ok(()) })
+            }
             Job::Close => step.notice(Notice::QuorumClosed),
             Job::Release { disk, orderly, .. } => step.notice(Notice::GiveDisk { disk, orderly }),
             Job::Checkpoint(_) | Job::Off | Job::Owner | Job::Regroup => {}
@@ -335,10 +326,9 @@ impl Journal {
         let length = log::CHANGE_HEADER + body.len();
         if !self.wanted && !self.logging {
             self.pass(sequence, body, database);
-            step.notice(Notice::Logged { sequence, ok: true });
+            step.notice(Notice::Logged { sequence, result: Ok(()) });
         } else if length > max {
-            self.error = RECORD_EXCEEDS_MAX;
-            step.notice(Notice::Logged { sequence, ok: false });
+            step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
         } else if !self.logging || self.is_spoilt {
             self.save(Why::NodeDown, Some((sequence, body)), volume, database, step);
         } else if self.length + length > max {
@@ -388,8 +378,8 @@ impl Journal {
                 bytes.truncate(bytes.len() / 2);
             } else {
                 step.log(ClusterEvent::CheckpointNotObtained);
-                self.refuse(then, NOT_ENOUGH_SPACE, step);
-                return (why == Why::Form).then_some(Told::Formed(Err(LOG_NOT_USABLE)));
+                self.refuse(then, errors::NOT_ENOUGH_SPACE, step);
+                return (why == Why::Form).then_some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
             }
         }
         let number = self.number.wrapping_add(1);
@@ -448,13 +438,13 @@ impl Journal {
             }
             (Doing::Save(saving) | Doing::Reset { saving, .. }, Outcome::Full) => {
                 step.log(ClusterEvent::QuorumNearlyFull);
-                step.log(ClusterEvent::QuorumWriteFailed { error: 112 });
+                step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
                 step.log(ClusterEvent::CheckpointNotObtained);
                 self.old.push(saving.checkpoint.number);
                 self.delete_old(volume, step);
                 let is_form = saving.why == Why::Form;
-                self.refuse(saving.then, NOT_ENOUGH_SPACE, step);
-                is_form.then_some(Told::Formed(Err(112)))
+                self.refuse(saving.then, errors::NOT_ENOUGH_SPACE, step);
+                is_form.then_some(Told::Formed(Err(errors::DISK_FULL)))
             }
             (doing, _) => self.failed(doing, step),
         }
@@ -471,12 +461,12 @@ impl Journal {
             }
             Doing::Append { .. } => (false, None),
         };
-        step.log(ClusterEvent::QuorumWriteFailed { error: 21 });
+        step.log(ClusterEvent::QuorumWriteFailed { error: ClusterError(21) });
         if is_form {
-            return Some(Told::Formed(Err(LOG_NOT_USABLE)));
+            return Some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
         }
-        step.log(ClusterEvent::HaltedToStayConsistent { error: LOG_NOT_USABLE });
-        self.refuse(then, LOG_NOT_USABLE, step);
+        step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
+        self.refuse(then, errors::LOG_NOT_USABLE, step);
         step.notice(Notice::Halt(HaltReason::Inconsistent));
         None
     }
@@ -487,7 +477,7 @@ impl Journal {
                 self.count += 1;
                 self.recent.retain(|(other, _)| *other < sequence);
                 self.recent.push((sequence, body));
-                step.notice(Notice::Logged { sequence, ok: true });
+                step.notice(Notice::Logged { sequence, result: Ok(()) });
             }
             Appended::Off => self.logging = false,
             Appended::Owner | Appended::Regroup => {}
@@ -510,7 +500,7 @@ impl Journal {
         if let Some((sequence, body)) = &saving.then {
             let drops = saving.why == Why::LogFull && profile.full_log_drops_change;
             if bytes.len() + log::CHANGE_HEADER + body.len() > max {
-                self.refuse(saving.then.take(), LOG_EXCEEDS_MAX, step);
+                self.refuse(saving.then.take(), errors::LOG_EXCEEDS_MAX, step);
             } else if !drops {
                 self.put_change(*sequence, self.count + 1, body, &mut bytes);
             }
@@ -548,10 +538,9 @@ impl Journal {
         }
     }
 
-    fn refuse(&mut self, change: Option<(u64, Vec<u8>)>, error: u32, step: &mut Step<'_>) {
+    fn refuse(&mut self, change: Option<(u64, Vec<u8>)>, error: ClusterError, step: &mut Step<'_>) {
         if let Some((sequence, _)) = change {
-            self.error = error;
-            step.notice(Notice::Logged { sequence, ok: false });
+            step.notice(Notice::Logged { sequence, result: Err(error) });
         }
     }
 

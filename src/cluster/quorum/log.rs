@@ -16,7 +16,8 @@
 //! The layout is our own: that of the product was never published. Q217147 tells what is in it; US6449734
 //! that two records can have one number, and that the later counts.
 
-use crate::cluster::ids::NodeId;
+use crate::base::LittleEndian;
+use crate::cluster::NodeId;
 use thiserror::Error;
 
 /// Bytes before the first record.
@@ -43,7 +44,7 @@ pub(super) enum Record {
         /// Its number since the checkpoint. A change that was logged and never applied leaves its number to
         /// the next.
         number: u64,
-        /// The changes, as `encode_changes` writes them.
+        /// The changes, as they are sent.
         body: Vec<u8>,
     },
     /// The hive was saved as it was after this record's number.
@@ -285,37 +286,23 @@ fn checksum(record: &[u8]) -> u32 {
 
 /// The record at the beginning of these bytes, and its length, if it is a good one.
 fn read_record(bytes: &[u8]) -> Option<(Entry, usize)> {
-    let head = bytes.get(..RECORD_HEADER)?;
-    if head[..2] != MARK.to_le_bytes() {
-        return None;
-    }
-    let length = u32::from_le_bytes(head[3..7].try_into().ok()?) as usize;
-    let whole = bytes.get(..RECORD_HEADER.checked_add(length)?)?;
-    if checksum(whole).to_le_bytes() != head[23..27] {
-        return None;
-    }
-    let epoch = u64::from_le_bytes(head[7..15].try_into().ok()?);
-    let sequence = u64::from_le_bytes(head[15..23].try_into().ok()?);
-    let body = &whole[RECORD_HEADER..];
-    let record = match (head[2], body) {
-        (1, _) => {
-            let (number, body) = body.split_at_checked(8)?;
-            let number = u64::from_le_bytes(number.try_into().ok()?);
-            Record::Change { number, body: body.to_vec() }
+    let mut head = LittleEndian::new(bytes.strip_prefix(&MARK.to_le_bytes())?);
+    let (kind, length) = (head.u8().ok()?, head.u32().ok()? as usize);
+    let (epoch, sequence, sum) = (head.u64().ok()?, head.u64().ok()?, head.u32().ok()?);
+    let mut body = LittleEndian::new(head.take(length).ok()?);
+    let whole = Some(&bytes[..RECORD_HEADER + length]).filter(|whole| checksum(whole) == sum)?;
+    let record = match kind {
+        1 => Record::Change { number: body.u64().ok()?, body: body.rest().to_vec() },
+        2 => {
+            let (number, flags) = (body.u32().ok()?, body.u8().ok().filter(|flags| *flags < 4)?);
+            let checksum = (flags & 2 != 0).then_some(body.u32().ok()?);
+            Record::Checkpoint(Checkpoint { number, logging: flags & 1 != 0, checksum })
         }
-        (2, [a, b, c, d, flags @ 0..=3, sum @ ..]) if sum.len() == 4 => {
-            let sum = u32::from_le_bytes(sum.try_into().ok()?);
-            Record::Checkpoint(Checkpoint {
-                number: u32::from_le_bytes([*a, *b, *c, *d]),
-                logging: flags & 1 != 0,
-                checksum: (flags & 2 != 0).then_some(sum),
-            })
-        }
-        (3, []) => Record::Off,
-        (4, [node]) => Record::Owner(NodeId(*node)),
-        (5, []) => Record::New,
-        (6, []) => Record::Regroup,
+        3 => Record::Off,
+        4 => Record::Owner(NodeId(body.u8().ok()?)),
+        5 => Record::New,
+        6 => Record::Regroup,
         _ => return None,
     };
-    Some((Entry { epoch, sequence, record }, whole.len()))
+    (body.left() == 0).then_some((Entry { epoch, sequence, record }, whole.len()))
 }

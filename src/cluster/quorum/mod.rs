@@ -24,26 +24,20 @@ mod tests;
 mod volume;
 mod votes;
 
-use super::config::{NetworkRole, QuorumKind};
-use super::database::Database;
 use super::disks::{DiskDriver, quorum_mount};
-use super::ids::{DiskId, NetworkId, NodeId, NodeSet};
-use super::io::{FileResult, Place, ScsiResult, StartSwitches, Ticket};
-use super::step::{Notice, QuorumFileOperation, Step};
-use super::update::{DbChange, encode_changes};
+use super::step::{Notice, Step};
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::{
+    Database, DbChange, DiskId, FileResult, NetworkId, NetworkRole, NodeId, NodeSet, Place,
+    QuorumKind, ScsiResult, StartSwitches, Ticket,
+};
+use crate::wire::cluster::{QuorumFileOperation, Wire, errors};
 use arbitration::{Arbitration, Manner};
 use files::{Files, For};
 use journal::Journal;
 use opening::{Opening, Stage};
 use volume::{Outcome, TICKETS_MAX, Volume, Work};
 use votes::Votes;
-
-/// The quorum resource could not be brought online (ERROR_QUORUM_RESOURCE_ONLINE_FAILED).
-const ONLINE_FAILED: u32 = 5027;
-
-/// ERROR_RESOURCE_NOT_ONLINE.
-pub(super) const NOT_ONLINE: u32 = 5004;
 
 /// The quorum as one node deals with it.
 #[derive(Debug, Default)]
@@ -194,11 +188,6 @@ impl Quorum {
         self.owner
     }
 
-    /// Why the last change was not logged: a Windows error.
-    pub fn last_error(&self) -> u32 {
-        self.journal.error
-    }
-
     /// The largest size of the quorum log from now on, in bytes (SetClusterQuorumResource).
     pub fn set_log_max(&mut self, bytes: u32) {
         self.journal.set_max(bytes);
@@ -253,7 +242,7 @@ impl Quorum {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
             if opening.forms {
-                step.notice(Notice::CannotForm { error: ONLINE_FAILED });
+                step.notice(Notice::CannotForm { error: errors::ONLINE_FAILED });
             } else {
                 self.close_volume(step);
             }
@@ -347,8 +336,7 @@ impl Quorum {
         database: &Database,
         step: &mut Step<'_>,
     ) {
-        let mut body = Vec::new();
-        encode_changes(changes, &mut body);
+        let body = changes.to_vec().to_bytes();
         let is_here = self.journal.is_open() || self.opening.is_some();
         let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if is_here && !is_off && !self.is_closed {
@@ -357,11 +345,10 @@ impl Quorum {
         }
         // Whoever takes the quorum next has the change too, unless nobody is there.
         if self.is_closed && self.is_alone(step) && !is_off {
-            self.journal.error = NOT_ONLINE;
-            return step.notice(Notice::Logged { sequence, ok: false });
+            return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
         self.journal.pass(sequence, body, database);
-        step.notice(Notice::Logged { sequence, ok: true });
+        step.notice(Notice::Logged { sequence, result: Ok(()) });
     }
 
     /// Does something with a file of the quorum resource, through its owner if that is another node.

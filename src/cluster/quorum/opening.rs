@@ -5,28 +5,20 @@
 //! made while every node was up are on the quorum only from the next checkpoint on. What happens to a log or
 //! checkpoint that is missing or damaged differs most between versions: see [`BadLog`].
 
-use super::journal::{LOG, LOG_NOT_USABLE, TOMBSTONE, Told, Why};
+use super::journal::{LOG, TOMBSTONE, Told, Why};
 use super::log::{self, Checkpoint, Log, LogError, Replay};
 use super::volume::{Outcome, Work};
 use super::{Purpose, Quorum};
-use crate::cluster::database::Database;
-use crate::cluster::io::{
-    FileOperation, HaltReason, Observation, Part, Place, StartSwitches, Ticket,
-};
-use crate::cluster::profile::{BadLog, ClusterProfile};
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::update::{Update, decode_changes};
-use crate::cluster::{ClusterError, ClusterEvent};
+use crate::cluster::{
+    BadLog, ClusterError, ClusterEvent, ClusterProfile, Database, FileOperation, HaltReason,
+    Observation, Part, Place, StartSwitches, Ticket, Update,
+};
 use crate::registry::Checks;
-
-/// Service error: the process ended unexpectedly.
-pub(super) const TERMINATED: u32 = 1067;
+use crate::wire::cluster::{Wire, errors};
 
 /// How files of registry checkpoints end.
 const CHECKPOINT_FILE: &str = ".CPT";
-
-/// The database of the node is damaged.
-pub(super) const DATABASE_DAMAGED: u32 = 1009;
 
 /// A quorum being opened.
 #[derive(Debug)]
@@ -174,7 +166,7 @@ fn bad_log(
         }
         BadLog::Refuse => {
             events.extend([ClusterEvent::LogCorrupt, ClusterEvent::LogFatal]);
-            Verdict::Refuse(ClusterError(TERMINATED))
+            Verdict::Refuse(errors::TERMINATED)
         }
     }
 }
@@ -219,7 +211,7 @@ pub(super) fn load(
                 BadLog::Refuse if switches.reset_quorum_log => Replayed::Own,
                 BadLog::Refuse => {
                     events.push(ClusterEvent::LogFatal);
-                    Replayed::Refuse(ClusterError(TERMINATED))
+                    Replayed::Refuse(errors::TERMINATED)
                 }
             };
         }
@@ -236,7 +228,7 @@ pub(super) fn load(
             continue;
         }
         // A change that could not be applied when it was made changed nothing then either.
-        if let Ok(changes) = decode_changes(body) {
+        if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
             seen.push(Observation::Replayed { sequence: *sequence, digest });
@@ -285,9 +277,9 @@ impl Quorum {
             }
             (Stage::NewLog { .. }, Outcome::Full) => self.cannot_form_full(step),
             _ => {
-                step.log(ClusterEvent::HaltedToStayConsistent { error: LOG_NOT_USABLE });
+                step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 if opening.forms {
-                    step.notice(Notice::CannotForm { error: LOG_NOT_USABLE });
+                    step.notice(Notice::CannotForm { error: errors::LOG_NOT_USABLE });
                 } else {
                     step.notice(Notice::Halt(HaltReason::Inconsistent));
                 }
@@ -314,7 +306,7 @@ impl Quorum {
         let verdict = opening.judge(found, database.sequence, self.switches, profile, &mut events);
         events.into_iter().for_each(|event| step.log(event));
         match verdict {
-            Verdict::Refuse(error) => step.notice(Notice::CannotForm { error: error.0 }),
+            Verdict::Refuse(error) => step.notice(Notice::CannotForm { error }),
             Verdict::Own if is_empty => {
                 // A log that says so first: a power cut before the first checkpoint is done leaves no
                 // checkpoint without a log.
@@ -349,14 +341,14 @@ impl Quorum {
                 self.write_first(opening, database, step);
             }
             Replayed::Own => self.write_first(opening, Box::new(database.clone()), step),
-            Replayed::Refuse(error) => step.notice(Notice::CannotForm { error: error.0 }),
+            Replayed::Refuse(error) => step.notice(Notice::CannotForm { error }),
             Replayed::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
                 let replace = FileOperation::Replace;
                 step.write_file(ticket, Place::Own, "CLUSDB".into(), bytes.unwrap_or(&[]), replace);
                 step.log(ClusterEvent::DatabaseNotOpened);
-                step.log(ClusterEvent::Fatal { error: DATABASE_DAMAGED });
-                step.notice(Notice::CannotForm { error: DATABASE_DAMAGED });
+                step.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
+                step.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
             }
         }
     }
@@ -380,7 +372,7 @@ impl Quorum {
             Ok(()) => {
                 self.ready(&database, step);
             }
-            Err(112) => self.cannot_form_full(step),
+            Err(errors::DISK_FULL) => self.cannot_form_full(step),
             Err(error) => {
                 step.log(ClusterEvent::HaltedToStayConsistent { error });
                 step.notice(Notice::CannotForm { error });
@@ -395,9 +387,9 @@ impl Quorum {
 
     /// Q251284: nobody holds the disk, so nobody can free space on it.
     fn cannot_form_full(&mut self, step: &mut Step<'_>) {
-        step.log(ClusterEvent::Fatal { error: 112 });
+        step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
         step.log(ClusterEvent::QuorumFull);
-        step.notice(Notice::CannotForm { error: 112 });
+        step.notice(Notice::CannotForm { error: errors::DISK_FULL });
     }
 
     /// This node has taken the quorum over in a running cluster; its own database is that of all members.
@@ -419,7 +411,7 @@ impl Quorum {
             // tells of a later membership than its own, or of more than the one update that can be on its
             // way.
             if replay.epoch > self.held_in || replay.tail > database.sequence + 1 {
-                step.log(ClusterEvent::HaltedToStayConsistent { error: LOG_NOT_USABLE });
+                step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 return step.notice(Notice::Halt(HaltReason::Inconsistent));
             }
             if let Some((_, checkpoint)) = replay.checkpoint {

@@ -13,9 +13,9 @@
 //! replica is among the majority asked: files of registry checkpoints are then deleted once more.
 
 use super::journal::LOG;
-use crate::cluster::ids::NodeSet;
-use crate::cluster::io::{FileOperation, FileResult, Part, Place, Ticket};
+use crate::base::LittleEndian;
 use crate::cluster::step::Step;
+use crate::cluster::{FileOperation, FileResult, NodeSet, Part, Place, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Path of the file that holds the epoch of a majority node set.
@@ -25,7 +25,6 @@ const EPOCH: &str = r"MSCS\epoch";
 pub(super) const TICKETS_MAX: u32 = 0x7FFF_FFFF;
 
 const MAGIC: [u8; 4] = *b"WSQR";
-const HEADER: usize = 24;
 
 /// The quorum's files, and what is being done with them for purposes of type `P`.
 #[derive(Debug)]
@@ -334,10 +333,9 @@ fn checksum(epoch: u64, version: u64, content: &[u8]) -> u32 {
 
 /// The epoch, version and content of a replica, if it is a good one.
 fn read_replica(bytes: &[u8]) -> Option<(u64, u64, Vec<u8>)> {
-    let (head, content) = bytes.split_at_checked(HEADER)?;
-    let epoch = u64::from_le_bytes(head[4..12].try_into().ok()?);
-    let version = u64::from_le_bytes(head[12..20].try_into().ok()?);
-    let is_good =
-        head[..4] == MAGIC && head[20..24] == checksum(epoch, version, content).to_le_bytes();
+    let mut reader = LittleEndian::new(bytes.strip_prefix(&MAGIC)?);
+    let (epoch, version) = (reader.u64().ok()?, reader.u64().ok()?);
+    let (sum, content) = (reader.u32().ok()?, reader.rest());
+    let is_good = sum == checksum(epoch, version, content);
     is_good.then(|| (epoch, version, content.to_vec()))
 }

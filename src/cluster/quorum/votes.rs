@@ -10,9 +10,8 @@
 
 use super::volume::TICKETS_MAX;
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::ids::{NodeId, NodeSet};
-use crate::cluster::io::{FileOperation, FileResult, HaltReason, Part, Place, Ticket};
 use crate::cluster::step::{Notice, Step};
+use crate::cluster::{FileOperation, FileResult, HaltReason, NodeId, NodeSet, Part, Place, Ticket};
 use std::collections::BTreeMap;
 
 /// The file that is opened.

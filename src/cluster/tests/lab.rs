@@ -2,7 +2,13 @@
 //! what they are told, each a little late. Whatever may never be is looked for after every event.
 
 use crate::base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
-use crate::cluster::*;
+use crate::cluster::{
+    CLUSDB, ClusterConfig, ClusterError, ClusterInput, ClusterNode, ClusterOutput, ClusterProfile,
+    Control, DiskConfig, DiskId, FileOperation, FileResult, GroupConfig, GroupId, NetworkConfig,
+    NetworkId, NetworkRole, NodeConfig, NodeId, Observation, Place, QuorumKind, RegistryAction,
+    RegistryReply, ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind,
+    ScsiCommand, ScsiResult, StartSwitches, Ticket,
+};
 use crate::registry::{Caller, KeyPath, Registry, Restore, Value, WatchFilter, WatchId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

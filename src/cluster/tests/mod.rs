@@ -2,8 +2,8 @@
 
 mod lab;
 
-use super::*;
 use crate::base::{SimDuration, seeds};
+use crate::cluster::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};
 use lab::{Lab, config, key_of};
 
 fn secs(seconds: u64) -> SimDuration {

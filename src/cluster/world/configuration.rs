@@ -174,7 +174,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         Object::Group(group) => build.words().group(cluster, group),
         Object::Resource(resource) => build.words().resource(cluster, resource),
     };
-    let says = format!("{property} of {whose} set to {}", data_of(&value_of(&data)));
+    let says = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
     Some(Step::new(says, move |stage| {
         let host = member(&stage.world.clusters()[cluster.index()], stage.world);
         let Some(service) = host.and_then(|host| service(host, stage.world)) else {
@@ -190,16 +190,6 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         };
         request(host, &Control::ChangeDatabase(vec![change]), stage);
     }))
-}
-
-/// Data of the cluster registry as a registry has them.
-fn value_of(data: &DbData) -> Data {
-    match data {
-        DbData::Text(text) => Data::sz(text),
-        DbData::Number(number) => Data::Dword(*number),
-        DbData::Texts(texts) => Data::multi_sz(texts.iter().map(String::as_str)),
-        DbData::Bytes(bytes) => Data::binary(bytes),
-    }
 }
 
 /// A program that knows the cluster, or an administrator, changes the cluster hive.

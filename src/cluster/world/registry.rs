@@ -5,7 +5,7 @@ use super::answers::Answer;
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::base::Outbox;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
-use crate::cluster::{ClusterOutput, ClusterVersion, DbChange, DbData, RegistryAction, Ticket};
+use crate::cluster::{ClusterOutput, ClusterVersion, DbChange, RegistryAction, Ticket};
 use crate::registry::{
     Caller, Checks, KeyPath, Registry, RegistryError, Restore, STORAGE_LOST_MAX, Value, WatchFilter,
 };
@@ -135,13 +135,7 @@ fn apply(registry: &mut Registry, change: DbChange) -> Result<(), RegistryError>
         DbChange::CreateKey(key) => registry.create(&path(&key)?).map(|_| ()),
         DbChange::DeleteKey(key) => registry.delete_tree(&path(&key)?),
         DbChange::SetValue { key, name, data } => {
-            let data = match data {
-                DbData::Text(text) => Value::sz(&text),
-                DbData::Number(number) => Value::Dword(number),
-                DbData::Texts(texts) => Value::multi_sz(texts),
-                DbData::Bytes(bytes) => Value::binary(&bytes),
-            };
-            registry.set(&path(&key)?, &name, data)
+            registry.set(&path(&key)?, &name, Value::from(&data))
         }
         DbChange::DeleteValue { key, name } => {
             registry.delete_value(&path(&key)?, &name).map(|_| ())

@@ -146,14 +146,14 @@ impl Parameter for TimeOfDay {
 }
 
 /// Reads the values of one key, and remembers what could not be used.
-struct Reader<'a> {
+struct SettingsReader<'a> {
     registry: &'a Registry,
     mistakes: Vec<ParameterMistake>,
 }
 
-impl<'a> Reader<'a> {
-    fn new(registry: &'a Registry) -> Reader<'a> {
-        Reader { registry, mistakes: Vec::new() }
+impl<'a> SettingsReader<'a> {
+    fn new(registry: &'a Registry) -> SettingsReader<'a> {
+        SettingsReader { registry, mistakes: Vec::new() }
     }
 
     fn get<T: Parameter>(&mut self, path: &KeyPath, name: &str) -> Option<T> {
@@ -230,13 +230,13 @@ macro_rules! parameters {
                 registry: &$crate::registry::Registry,
                 path: &$crate::registry::KeyPath,
             ) -> $crate::registry::services::Reading<Self> {
-                let mut reader = $crate::registry::services::Reader::new(registry);
+                let mut reader = $crate::registry::services::SettingsReader::new(registry);
                 let is = Self::read_with(&mut reader, path);
                 reader.done(is)
             }
 
             fn read_with(
-                reader: &mut $crate::registry::services::Reader<'_>,
+                reader: &mut $crate::registry::services::SettingsReader<'_>,
                 path: &$crate::registry::KeyPath,
             ) -> Self {
                 $( let $field = reader.get(path, $name); )*

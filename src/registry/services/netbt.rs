@@ -1,7 +1,7 @@
 //! The NetBIOS client: `...\Services\NetBT\Parameters` (Q314053, Q120642). Times are in milliseconds.
 
 use super::unread::{ANY, Place};
-use super::{Reader, Reading, parameters};
+use super::{Reading, SettingsReader, parameters};
 use crate::registry::{KeyPath, Registry};
 use std::net::Ipv4Addr;
 
@@ -101,7 +101,7 @@ impl NetBtSettings {
     /// Reads everything; what is missing is none, or empty.
     pub fn read(registry: &Registry) -> Reading<NetBtSettings> {
         let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
-        let mut reader = Reader::new(registry);
+        let mut reader = SettingsReader::new(registry);
         let parameters = NetBtParameters::read_with(&mut reader, &path(PARAMETERS));
         let below = |key: &KeyPath| -> Vec<KeyPath> {
             let keys = registry.key(key).into_iter().flat_map(|key| key.keys());

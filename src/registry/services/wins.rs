@@ -7,7 +7,7 @@ use super::super::error::RegistryError;
 use super::super::path::KeyPath;
 use super::super::tree::Registry;
 use super::unread::{ANY, Place};
-use super::{Parameter, Reader, Reading, TimeOfDay, parameters, put};
+use super::{Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
 use crate::registry::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -255,7 +255,7 @@ impl WinsSettings {
     /// Reads everything; what is missing is none, or empty.
     pub fn read(registry: &Registry) -> Reading<WinsSettings> {
         let paths = Paths::new();
-        let mut reader = Reader::new(registry);
+        let mut reader = SettingsReader::new(registry);
         let parameters = WinsParameters::read_with(&mut reader, &paths.parameters);
         let consistency_check = registry.exists(&paths.consistency_check).then(|| {
             let mut check = ConsistencyCheck::read_with(&mut reader, &paths.consistency_check);
@@ -305,9 +305,9 @@ impl WinsSettings {
 
 /// What the subkeys named after addresses say.
 fn addresses<T>(
-    reader: &mut Reader<'_>,
+    reader: &mut SettingsReader<'_>,
     path: &KeyPath,
-    read: impl Fn(&mut Reader<'_>, &KeyPath) -> T,
+    read: impl Fn(&mut SettingsReader<'_>, &KeyPath) -> T,
 ) -> BTreeMap<Ipv4Addr, T> {
     let mut partners = BTreeMap::new();
     let registry = reader.registry;
@@ -337,7 +337,7 @@ fn drop_others(
     gone.iter().try_for_each(|path| registry.delete_tree(path))
 }
 
-fn read_datafiles(reader: &mut Reader<'_>, path: &KeyPath) -> Vec<String> {
+fn read_datafiles(reader: &mut SettingsReader<'_>, path: &KeyPath) -> Vec<String> {
     let registry = reader.registry;
     let names = registry.key(path).into_iter().flat_map(|key| key.values());
     names.filter_map(|(name, _)| reader.get(path, name)).collect()

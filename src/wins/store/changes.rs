@@ -3,9 +3,9 @@
 use super::super::io::StoreOp;
 use super::super::record::{NameRecord, Owner, VersionId};
 use super::super::{RecordBytesError, WinsOutput};
+use crate::base::BigEndian;
 use crate::base::Outbox;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 
 /// Room that stays between commits, bytes: some thousand changes.
 const GATHERED_KEPT: usize = 256 << 10;
@@ -142,38 +142,30 @@ impl Changes {
     }
 
     /// Takes in what [`Changes::encode`] wrote. `None` if the bytes are something else.
-    pub(super) fn decode(&mut self, mut bytes: &[u8]) -> Option<()> {
-        let bytes = &mut bytes;
-        while let Some((&tag, rest)) = bytes.split_first() {
-            *bytes = rest;
+    pub(super) fn decode(&mut self, bytes: &[u8]) -> Option<()> {
+        let mut reader = BigEndian::new(bytes);
+        while let Ok(tag) = reader.u8() {
             match tag {
                 1 | 2 => {
-                    let len = u16::from_be_bytes(take(bytes)?);
-                    let (record, rest) = bytes.split_at_checked(usize::from(len))?;
-                    *bytes = rest;
+                    let len = reader.u16().ok()?;
+                    let record = reader.take(usize::from(len)).ok()?;
                     match tag {
                         1 => self.put(record).ok()?,
                         _ => drop(self.records.insert(record.into(), None)),
                     }
                 }
                 3 | 4 => {
-                    let owner = Owner(Ipv4Addr::from(take::<4>(bytes)?));
+                    let owner = Owner(reader.ipv4().ok()?);
                     let maximum = match tag {
-                        3 => Some(VersionId(u64::from_be_bytes(take(bytes)?))),
+                        3 => Some(VersionId(reader.u64().ok()?)),
                         _ => None,
                     };
                     self.owners.insert(owner, maximum);
                 }
-                5 => self.reserved = Some(VersionId(u64::from_be_bytes(take(bytes)?))),
+                5 => self.reserved = Some(VersionId(reader.u64().ok()?)),
                 _ => return None,
             }
         }
         Some(())
     }
-}
-
-fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
-    let (head, rest) = bytes.split_first_chunk::<N>()?;
-    *bytes = rest;
-    Some(*head)
 }

@@ -20,6 +20,7 @@
 use super::super::record::VersionId;
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_io};
+use crate::base::BigEndian;
 use redb::StorageBackend;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -165,18 +166,19 @@ impl Found {
 
 fn parse(bytes: &[u8], at: usize) -> Option<(u64, Frame)> {
     let bytes = &bytes[at..];
-    if bytes[..4] != MAGIC {
+    let mut head = BigEndian::new(bytes);
+    if head.array() != Ok(MAGIC) {
         return None;
     }
-    let payload = u32::from_be_bytes(*bytes[4..].first_chunk()?) as usize;
+    let payload = head.u32().ok()? as usize;
     let len = HEADER + payload;
     // Whatever was written and fits is believed if its checksum says so: a frame may be as long as a commit.
     if len > bytes.len() {
         return None;
     }
-    let sequence = u64::from_be_bytes(*bytes[8..].first_chunk()?);
-    let reserved = VersionId(u64::from_be_bytes(*bytes[16..].first_chunk()?));
-    let crc = u32::from_be_bytes(*bytes[24..].first_chunk()?);
+    let sequence = head.u64().ok()?;
+    let reserved = VersionId(head.u64().ok()?);
+    let crc = head.u32().ok()?;
     (crc == checksum(&bytes[..len])).then_some((sequence, Frame { at: at as u64, len, reserved }))
 }
 

@@ -7,7 +7,7 @@
 //! | --- | --- | --- |
 //! | 0 | 4 | `WSMC` |
 //! | 4 | 1 | version of the layout: 1 |
-//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment |
+//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown |
 //! | 6 | 1 | the node that sends |
 //! | 7 | 1 | the node it is for |
 //! | 8 | 4 | the cluster's instance: datagrams of another cluster are no concern of this one |
@@ -20,26 +20,38 @@
 //! | heartbeat | epoch 8, members 8, zeros up to a datagram of 134 bytes with its IPv4 and UDP headers |
 //! | regroup | see [`Regroup`] |
 //! | poison | epoch 8, members 8 |
-//! | leave | epoch 8 |
+//! | leave, shutdown | epoch 8 |
 //! | probe, join | highest version 4, lowest version 4, account token 4 |
 //! | offer | state 1 (1 ready, 2 busy), members 8 |
 //! | refusal | Windows error 4 |
 //! | segment | see [`Segment`] |
 //!
-//! A datagram with bytes too few or too many is an error; a type that is not known is kept as it is.
+//! A datagram with bytes too few or too many is an error; a type that is not known is kept as it is. Segments
+//! carry the reliable messages: [`RpcKind`] lists them.
 
+pub mod errors;
+mod failover;
+mod files;
+mod global_update;
+mod ids;
 mod join;
+mod layout;
 mod regroup;
 mod segment;
-#[cfg(test)]
-mod tests;
+mod update;
 
-pub use join::JoinMessage;
+pub use errors::ClusterError;
+pub use failover::{FailoverMessage, OwnerRequest, OwnerRow, OwnerTable, OwnerTask};
+pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileResult};
+pub use global_update::{Numbered, RepairReport, UpdateMessage, UpdateOrder, UpdateOrigin};
+pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
+pub use join::{JoinMessage, Snapshot};
+pub use layout::{ClusterReader, ClusterWireError, Decoded, Wire};
 pub use regroup::{Proposal, Regroup, Stage};
 pub use segment::{FRAGMENT_MAX, Segment};
+pub use update::{DbChange, DbData, OwnerChange, Update};
 
-use crate::base::{ByteReader, Misread};
-use thiserror::Error;
+use layout::*;
 
 /// What every datagram begins with.
 pub const MAGIC: [u8; 4] = *b"WSMC";
@@ -58,33 +70,17 @@ pub const KIND_JOIN: u8 = 128;
 
 /// Which part of the service a reliable message is for.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[repr(u8)]
 pub enum RpcKind {
-    /// Global updates.
-    GlobalUpdate = 1,
-    /// Groups and resources.
-    Failover = 2,
-    /// Files of the quorum resource.
-    QuorumFile = 3,
-    /// Requests that another node is to carry out.
-    Control = 4,
-    /// Keys of checkpoints that another node has to save.
-    Checkpoint = 5,
+    /// Global updates: an [`UpdateMessage`].
+    GlobalUpdate,
+    /// Groups and resources: a [`FailoverMessage`].
+    Failover,
+    /// Files of the quorum resource: a [`FileMessage`].
+    QuorumFile,
+    /// Keys of checkpoints that another node has to save: a [`CheckpointMessage`].
+    Checkpoint,
 }
-
-impl RpcKind {
-    /// The kind with this code.
-    pub fn from_code(code: u8) -> Option<RpcKind> {
-        let all = [
-            RpcKind::GlobalUpdate,
-            RpcKind::Failover,
-            RpcKind::QuorumFile,
-            RpcKind::Control,
-            RpcKind::Checkpoint,
-        ];
-        all.into_iter().find(|&kind| kind as u8 == code)
-    }
-}
+layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint, });
 
 /// Who sends a datagram, and for whom.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -164,7 +160,7 @@ pub enum Body<'a> {
     /// It cannot, or its join has failed.
     Refusal {
         /// The Windows error.
-        error: u32,
+        error: ClusterError,
     },
     /// A piece of a reliable message, or an acknowledgement.
     Segment(Segment<'a>),
@@ -177,33 +173,37 @@ pub enum Body<'a> {
     },
 }
 
-/// Why bytes are no datagram between nodes.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
-pub enum ClusterWireError {
-    /// Too short for what it says to be.
-    #[error("{0} bytes are too few for what the datagram says to be")]
-    Truncated(usize),
-    /// Bytes behind its end.
-    #[error("{0} bytes too many")]
-    TooLong(usize),
-    /// It begins with something else.
-    #[error("it does not begin with the mark of a cluster's datagram")]
-    Magic,
-    /// Another layout.
-    #[error("layout {0} is not known")]
-    Version(u8),
-    /// Padding that is not zero.
-    #[error("the padding of a heartbeat is not zero")]
-    Padding,
-}
+layout!(struct Header { from, to, instance, incarnation, to_incarnation });
+layout!(struct Applicant { version_highest, version_lowest, account });
+layout!(enum Body<'a> {
+    1 => Heartbeat { epoch, members },
+    2 => Regroup(regroup),
+    3 => Poison { epoch, members },
+    4 => Leave { epoch },
+    5 => Probe(applicant),
+    6 => Offer { state, members },
+    7 => Join(applicant),
+    8 => Refusal { error },
+    9 => Segment(segment),
+    10 => ShutsDown { epoch },
+    else Unknown
+});
 
-impl<'a> Packet<'a> {
-    /// Reads a datagram.
-    ///
-    /// # Errors
-    /// [`ClusterWireError`] for bytes that are none.
-    pub fn decode(bytes: &'a [u8]) -> Result<Packet<'a>, ClusterWireError> {
-        let mut reader = Reader::new(bytes);
+/// What fills a heartbeat behind its two numbers.
+const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16];
+
+impl<'a> Wire<'a> for Packet<'a> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&MAGIC);
+        out.extend_from_slice(&[VERSION, self.body.code()]);
+        self.header.encode(out);
+        self.body.encode_fields(out);
+        if let Body::Heartbeat { .. } = self.body {
+            out.extend_from_slice(PADDING);
+        }
+    }
+
+    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
         if reader.array::<4>()? != MAGIC {
             return Err(ClusterWireError::Magic);
         }
@@ -212,119 +212,11 @@ impl<'a> Packet<'a> {
             return Err(ClusterWireError::Version(version));
         }
         let code = reader.u8()?;
-        let header = Header {
-            from: reader.u8()?,
-            to: reader.u8()?,
-            instance: reader.u32()?,
-            incarnation: reader.u64()?,
-            to_incarnation: reader.u64()?,
-        };
-        let body = match code {
-            1 => heartbeat(&mut reader)?,
-            2 => Body::Regroup(Regroup::decode(&mut reader)?),
-            3 => Body::Poison { epoch: reader.u64()?, members: reader.u64()? },
-            4 => Body::Leave { epoch: reader.u64()? },
-            5 => Body::Probe(applicant(&mut reader)?),
-            6 => Body::Offer { state: reader.u8()?, members: reader.u64()? },
-            7 => Body::Join(applicant(&mut reader)?),
-            8 => Body::Refusal { error: reader.u32()? },
-            9 => Body::Segment(Segment::decode(&mut reader)?),
-            10 => Body::ShutsDown { epoch: reader.u64()? },
-            code => Body::Unknown { code, bytes: reader.rest() },
-        };
-        reader.end()?;
+        let header = Header::read(reader)?;
+        let body = Body::read_fields(code, reader)?;
+        if matches!(body, Body::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
+            return Err(ClusterWireError::Padding);
+        }
         Ok(Packet { header, body })
-    }
-
-    /// Appends the datagram's bytes.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        let start = out.len();
-        let h = &self.header;
-        out.extend_from_slice(&MAGIC);
-        out.extend_from_slice(&[VERSION, self.body.code(), h.from, h.to]);
-        out.extend_from_slice(&h.instance.to_le_bytes());
-        out.extend_from_slice(&h.incarnation.to_le_bytes());
-        out.extend_from_slice(&h.to_incarnation.to_le_bytes());
-        match &self.body {
-            Body::Heartbeat { epoch, members } => {
-                out.extend_from_slice(&epoch.to_le_bytes());
-                out.extend_from_slice(&members.to_le_bytes());
-                out.resize(start + HEARTBEAT_LEN, 0);
-            }
-            Body::Poison { epoch, members } => {
-                out.extend_from_slice(&epoch.to_le_bytes());
-                out.extend_from_slice(&members.to_le_bytes());
-            }
-            Body::Regroup(regroup) => regroup.encode(out),
-            Body::Leave { epoch } | Body::ShutsDown { epoch } => {
-                out.extend_from_slice(&epoch.to_le_bytes())
-            }
-            Body::Probe(a) | Body::Join(a) => {
-                for word in [a.version_highest, a.version_lowest, a.account] {
-                    out.extend_from_slice(&word.to_le_bytes());
-                }
-            }
-            Body::Offer { state, members } => {
-                out.push(*state);
-                out.extend_from_slice(&members.to_le_bytes());
-            }
-            Body::Refusal { error } => out.extend_from_slice(&error.to_le_bytes()),
-            Body::Segment(segment) => segment.encode(out),
-            Body::Unknown { bytes, .. } => out.extend_from_slice(bytes),
-        }
-    }
-}
-
-impl Body<'_> {
-    fn code(&self) -> u8 {
-        match self {
-            Body::Heartbeat { .. } => 1,
-            Body::Regroup(_) => 2,
-            Body::Poison { .. } => 3,
-            Body::Leave { .. } => 4,
-            Body::Probe(_) => 5,
-            Body::Offer { .. } => 6,
-            Body::Join(_) => 7,
-            Body::Refusal { .. } => 8,
-            Body::Segment(_) => 9,
-            Body::ShutsDown { .. } => 10,
-            Body::Unknown { code, .. } => *code,
-        }
-    }
-}
-
-fn heartbeat<'a>(reader: &mut Reader<'a>) -> Result<Body<'a>, ClusterWireError> {
-    let (epoch, members) = (reader.u64()?, reader.u64()?);
-    let padding = reader.array::<{ HEARTBEAT_LEN - HEADER_LEN - 16 }>()?;
-    if padding.iter().any(|&byte| byte != 0) {
-        return Err(ClusterWireError::Padding);
-    }
-    Ok(Body::Heartbeat { epoch, members })
-}
-
-fn applicant(reader: &mut Reader<'_>) -> Result<Applicant, ClusterWireError> {
-    Ok(Applicant {
-        version_highest: reader.u32()?,
-        version_lowest: reader.u32()?,
-        account: reader.u32()?,
-    })
-}
-
-/// Bytes of a datagram.
-type Reader<'a> = ByteReader<'a, ClusterWireError>;
-
-impl Misread for ClusterWireError {
-    const HIGHEST_FIRST: bool = false;
-    fn truncated(len: usize) -> ClusterWireError {
-        ClusterWireError::Truncated(len)
-    }
-}
-
-impl Reader<'_> {
-    fn end(&self) -> Result<(), ClusterWireError> {
-        match self.left() {
-            0 => Ok(()),
-            more => Err(ClusterWireError::TooLong(more)),
-        }
     }
 }

@@ -16,7 +16,7 @@
 //! | 60 | 8 | nodes whose rows follow |
 //! | 68 | 8n | their rows: whom each of them hears |
 
-use super::{ClusterWireError, Reader};
+use super::layout::*;
 
 /// A stage of the regroup.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -76,7 +76,8 @@ pub struct Regroup {
 }
 
 impl Stage {
-    pub(super) fn from_code(code: u8) -> Stage {
+    /// The stage with this code.
+    pub fn from_code(code: u8) -> Stage {
         match code {
             1 => Stage::Activate,
             2 => Stage::Closing,
@@ -101,8 +102,10 @@ impl Stage {
     }
 }
 
-impl Regroup {
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Regroup, ClusterWireError> {
+layout!(struct Proposal { by, arbiter, owner, set });
+
+impl Wire<'_> for Regroup {
+    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
         let mut regroup = Regroup {
             epoch: reader.u64()?,
             stage: Stage::from_code(reader.u8()?),
@@ -111,12 +114,7 @@ impl Regroup {
             owners: reader.u64()?,
             frozen: reader.u64()?,
             won: reader.u64()?,
-            proposal: Proposal {
-                by: reader.u8()?,
-                arbiter: reader.u8()?,
-                owner: reader.u8()?,
-                set: reader.u64()?,
-            },
+            proposal: Proposal::read(reader)?,
             row_nodes: reader.u64()?,
             rows: Vec::new(),
         };
@@ -127,18 +125,14 @@ impl Regroup {
         Ok(regroup)
     }
 
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.epoch.to_le_bytes());
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.epoch.encode(out);
         out.push(self.stage.code());
         for set in [self.members, self.left, self.owners, self.frozen, self.won] {
-            out.extend_from_slice(&set.to_le_bytes());
+            set.encode(out);
         }
-        let Proposal { by, arbiter, owner, set } = self.proposal;
-        out.extend_from_slice(&[by, arbiter, owner]);
-        out.extend_from_slice(&set.to_le_bytes());
-        out.extend_from_slice(&self.row_nodes.to_le_bytes());
-        for row in &self.rows {
-            out.extend_from_slice(&row.to_le_bytes());
-        }
+        self.proposal.encode(out);
+        self.row_nodes.encode(out);
+        self.rows.iter().for_each(|row| row.encode(out));
     }
 }

@@ -10,7 +10,7 @@
 //! | 26 | 2 | bytes that follow |
 //! | 28 | | the piece |
 
-use super::{ClusterWireError, Reader};
+use super::layout::*;
 
 /// Bytes of a message in one segment: with all headers less than an Ethernet frame.
 pub const FRAGMENT_MAX: usize = 1400;
@@ -32,20 +32,22 @@ pub struct Segment<'a> {
     pub bytes: &'a [u8],
 }
 
-impl<'a> Segment<'a> {
+impl Segment<'_> {
     /// Whether the message ends with this segment.
     pub fn is_last(&self) -> bool {
         self.flags & 1 != 0
     }
+}
 
-    pub(super) fn decode(reader: &mut Reader<'a>) -> Result<Segment<'a>, ClusterWireError> {
+impl<'a> Wire<'a> for Segment<'a> {
+    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
         let (sequence, ack, also) = (reader.u64()?, reader.u64()?, reader.u64()?);
         let (kind, flags, len) = (reader.u8()?, reader.u8()?, reader.u16()?);
         let bytes = reader.take(usize::from(len))?;
         Ok(Segment { sequence, ack, also, kind, flags, bytes })
     }
 
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+    fn encode(&self, out: &mut Vec<u8>) {
         assert!(self.bytes.len() <= usize::from(u16::MAX), "a segment of {}", self.bytes.len());
         for word in [self.sequence, self.ack, self.also] {
             out.extend_from_slice(&word.to_le_bytes());

@@ -4,6 +4,7 @@
 //! which of the four are there; a count above one is refused.
 
 use super::{DecodeError, Flags, NamePacket, Question, Rcode, Record};
+use crate::base::{ByteReader, Misread};
 use crate::wire::name::{NetbiosName, ScopeId, first_level};
 
 /// Bytes of the header.
@@ -22,8 +23,8 @@ pub fn peek(bytes: &[u8]) -> Option<(u16, Flags)> {
 impl<'a> NamePacket<'a> {
     /// Reads a packet. Bytes after the last record are kept in `trailing`.
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
-        let mut reader = Reader { bytes, at: 0 };
-        let [i0, i1, f0, f1, counts @ ..] = *reader.array::<HEADER_LEN>()?;
+        let mut reader = ByteReader::<DecodeError>::new(bytes);
+        let [i0, i1, f0, f1, counts @ ..] = reader.array::<HEADER_LEN>()?;
         let counts = counts.as_chunks().0;
         let count = |i: usize| u16::from_be_bytes(counts[i]);
         if counts.iter().any(|&count| u16::from_be_bytes(count) > 1) {
@@ -41,7 +42,7 @@ impl<'a> NamePacket<'a> {
             answer_is_counted: count(1) == 1,
             authority: if count(2) == 1 { Some(reader.record()?) } else { None },
             additional: if count(3) == 1 { Some(reader.record()?) } else { None },
-            trailing: &bytes[reader.at..],
+            trailing: reader.rest(),
         })
     }
 
@@ -98,25 +99,20 @@ pub(super) fn push_record_head(
     out.extend_from_slice(&head);
 }
 
-struct Reader<'a> {
-    bytes: &'a [u8],
-    at: usize,
+impl Misread for DecodeError {
+    const HIGHEST_FIRST: bool = true;
+    fn truncated(len: usize) -> DecodeError {
+        DecodeError::Truncated(len)
+    }
 }
 
-impl<'a> Reader<'a> {
-    #[inline(always)]
-    fn take(&mut self, len: usize) -> Result<&'a [u8], DecodeError> {
-        let end = self.at + len;
-        let taken = self.bytes.get(self.at..end).ok_or(DecodeError::Truncated(self.bytes.len()))?;
-        self.at = end;
-        Ok(taken)
-    }
-
+impl<'a> ByteReader<'a, DecodeError> {
     /// A refusal without counted records: one may follow all the same.
     #[cold]
     fn refusal(mut self, id: u16, flags: Flags) -> NamePacket<'a> {
+        let behind_header = self.ahead();
         let answer = self.record().ok();
-        let end = if answer.is_some() { self.at } else { HEADER_LEN };
+        let trailing = if answer.is_some() { self.ahead() } else { behind_header };
         NamePacket {
             id,
             flags,
@@ -125,57 +121,32 @@ impl<'a> Reader<'a> {
             answer_is_counted: false,
             authority: None,
             additional: None,
-            trailing: &self.bytes[end..],
+            trailing,
         }
-    }
-
-    /// The next `LEN` bytes.
-    #[inline(always)]
-    fn array<const LEN: usize>(&mut self) -> Result<&'a [u8; LEN], DecodeError> {
-        let rest = &self.bytes[self.at..];
-        let taken = rest.first_chunk().ok_or(DecodeError::Truncated(self.bytes.len()))?;
-        self.at += LEN;
-        Ok(taken)
     }
 
     #[inline(always)]
     fn name(&mut self) -> Result<(NetbiosName, ScopeId), DecodeError> {
-        match first_level::decode(&self.bytes[self.at..]) {
-            Ok((name, scope, len)) => {
-                self.at += len;
-                Ok((name, scope))
-            }
-            Err(first_level::Flaw::Short) => Err(DecodeError::Truncated(self.bytes.len())),
-            Err(first_level::Flaw::Bad) => Err(DecodeError::BadName(self.at)),
-            Err(first_level::Flaw::Pointer) => Err(DecodeError::BadPointer(self.at)),
+        match first_level::decode(self.ahead()) {
+            Ok((name, scope, len)) => self.take(len).map(|_| (name, scope)),
+            Err(first_level::Flaw::Short) => Err(DecodeError::Truncated(self.at() + self.left())),
+            Err(first_level::Flaw::Bad) => Err(DecodeError::BadName(self.at())),
+            Err(first_level::Flaw::Pointer) => Err(DecodeError::BadPointer(self.at())),
         }
     }
 
     #[inline(always)]
     fn question(&mut self) -> Result<Question, DecodeError> {
         let (name, scope) = self.name()?;
-        let [t0, t1, c0, c1] = *self.array()?;
-        let (rr_type, class) = (u16::from_be_bytes([t0, t1]), u16::from_be_bytes([c0, c1]));
-        Ok(Question { name, scope, rr_type, class })
+        Ok(Question { name, scope, rr_type: self.u16()?, class: self.u16()? })
     }
 
     /// A record's name is given in full, or as the pointer to a first name that stands before it.
     #[inline]
     fn record(&mut self) -> Result<Record<'a>, DecodeError> {
-        let points = self.bytes.get(self.at..self.at + 2) == Some(&FIRST_NAME.to_be_bytes());
-        let name = if points && self.at > HEADER_LEN {
-            self.at += 2;
-            None
-        } else {
-            Some(self.name()?)
-        };
-        let [t0, t1, c0, c1, l0, l1, l2, l3, r0, r1] = *self.array()?;
-        Ok(Record {
-            name,
-            rr_type: u16::from_be_bytes([t0, t1]),
-            class: u16::from_be_bytes([c0, c1]),
-            ttl: u32::from_be_bytes([l0, l1, l2, l3]),
-            rdata: self.take(usize::from(u16::from_be_bytes([r0, r1])))?,
-        })
+        let points = self.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && self.at() > HEADER_LEN;
+        let name = if points { self.take(2).map(|_| None)? } else { Some(self.name()?) };
+        let (rr_type, class, ttl, length) = (self.u16()?, self.u16()?, self.u32()?, self.u16()?);
+        Ok(Record { name, rr_type, class, ttl, rdata: self.take(usize::from(length))? })
     }
 }

@@ -31,7 +31,7 @@ const NOTIFICATION_PERSISTENT_PROPAGATE: u32 = 9;
 impl Message {
     /// Reads one whole message with its length field, as [`super::FrameReader`] cuts it out.
     pub fn decode(bytes: &[u8]) -> Result<Message, ReplicationError> {
-        let mut reader = Reader::new(bytes);
+        let mut reader = ReplicationReader::new(bytes);
         let claimed = reader.u32()?;
         let actual = bytes.len() - LENGTH_LEN;
         if claimed as usize != actual {
@@ -147,7 +147,7 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
 }
 
 /// Bytes of a message.
-pub(super) type Reader<'a> = ByteReader<'a, ReplicationError>;
+pub(super) type ReplicationReader<'a> = ByteReader<'a, ReplicationError>;
 
 impl Misread for ReplicationError {
     const HIGHEST_FIRST: bool = true;
@@ -156,7 +156,7 @@ impl Misread for ReplicationError {
     }
 }
 
-impl Reader<'_> {
+impl ReplicationReader<'_> {
     fn start(&mut self) -> Result<Start, ReplicationError> {
         Ok(Start { sender_handle: self.u32()?, major: self.u16()?, minor: self.u16()? })
     }

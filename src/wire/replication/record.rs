@@ -1,7 +1,7 @@
 //! The name record of replication (MS-WINSRA 2.2.10).
 
 use super::ReplicationError;
-use super::codec::Reader;
+use super::codec::ReplicationReader;
 use crate::wire::name::{NetbiosName, ScopeId, Suffix};
 use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
@@ -156,7 +156,9 @@ impl ReplicaRecord {
     }
 
     /// Reads a record.
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<ReplicaRecord, ReplicationError> {
+    pub(super) fn decode(
+        reader: &mut ReplicationReader<'_>,
+    ) -> Result<ReplicaRecord, ReplicationError> {
         let start = reader.at();
         let name_len = reader.u32()? as usize;
         let (name, scope, not_exchanged) = decode_name(reader, name_len, start)?;
@@ -192,7 +194,7 @@ const fn padding_len(name_len: usize) -> usize {
 }
 
 fn decode_name(
-    reader: &mut Reader<'_>,
+    reader: &mut ReplicationReader<'_>,
     name_len: usize,
     start: usize,
 ) -> Result<(NetbiosName, ScopeId, bool), ReplicationError> {
@@ -214,7 +216,7 @@ fn decode_name(
 }
 
 fn decode_addresses(
-    reader: &mut Reader<'_>,
+    reader: &mut ReplicationReader<'_>,
     flags: u8,
 ) -> Result<(ReplicaAddresses, [u8; 3]), ReplicationError> {
     let kind = flags & 3;

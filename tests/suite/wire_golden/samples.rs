@@ -27,13 +27,18 @@ pub fn folder() -> PathBuf {
 pub fn golden(file: &str) -> Vec<u8> {
     let path = folder().join(file).with_extension("hex");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
+    spelled(&text)
+}
+
+/// The bytes that a text spells in that way.
+pub fn spelled(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text
         .lines()
         .flat_map(|line| line.split('#').next().unwrap_or("").chars())
         .filter(|c| !c.is_whitespace())
-        .map(|c| c.to_digit(16).unwrap_or_else(|| panic!("{file}: `{c}` is no digit")) as u8)
+        .map(|c| c.to_digit(16).unwrap_or_else(|| panic!("{text}: `{c}` is no digit")) as u8)
         .collect();
-    assert!(digits.len().is_multiple_of(2), "{file}: half a byte");
+    assert!(digits.len().is_multiple_of(2), "{text}: half a byte");
     digits.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect()
 }
 

@@ -2,10 +2,7 @@
 
 use super::lab::*;
 use crate::base::seeds;
-use crate::cluster::ClusterEvent;
-use crate::cluster::ids::{NetworkId, NodeId};
-use crate::cluster::io::HaltReason;
-use crate::cluster::profile::ClusterProfile;
+use crate::cluster::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
 
 fn two() -> Lab {
     Lab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()

@@ -3,14 +3,13 @@
 //! form: an update is applied when its message comes, a snapshot is loaded at once.
 
 use crate::base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
-use crate::cluster::ClusterEvent;
-use crate::cluster::config::*;
-use crate::cluster::ids::*;
-use crate::cluster::io::{ClusterOutput, HaltReason, Observation};
 use crate::cluster::membership::Membership;
-use crate::cluster::profile::ClusterProfile;
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::update::Update;
+use crate::cluster::{
+    ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, ClusterProfile, HaltReason,
+    NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId, NodeSet, Observation, QuorumKind,
+    ResourceId, Update,
+};
 use crate::wire::cluster::RpcKind;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
@@ -119,7 +118,7 @@ impl Lab {
             resources: Vec::new(),
         };
         let fresh = |_| LabNode {
-            membership: Membership::new(),
+            membership: Membership::default(),
             up: false,
             paused: false,
             halted: None,
@@ -181,7 +180,7 @@ impl Lab {
 
     pub fn start(&mut self, n: u8) {
         let node = self.node(n);
-        node.membership = Membership::new();
+        node.membership = Membership::default();
         node.membership.set_account(node.account);
         node.up = true;
         node.paused = false;
@@ -200,7 +199,7 @@ impl Lab {
         node.lost_disk = false;
         node.life += 1;
         node.waiting.clear();
-        node.membership = Membership::new();
+        node.membership = Membership::default();
     }
 
     pub fn pause(&mut self, n: u8, paused: bool) {
@@ -255,7 +254,7 @@ impl Lab {
 
     pub fn send(&mut self, from: u8, to: u8, body: Vec<u8>) {
         self.act(NodeId(from), |membership, step| {
-            membership.send(NodeId(to), RpcKind::Control, body, step);
+            membership.send(NodeId(to), RpcKind::Failover, body, step);
         });
     }
 
@@ -440,7 +439,7 @@ impl Lab {
                 node.noticed.push((now, epoch, members, quorum_owner));
             }
             Notice::JoinRefused { error } => {
-                self.node(me.0).refused = Some(error);
+                self.node(me.0).refused = Some(error.0);
                 self.again(me);
             }
             Notice::SnapshotWanted { joiner } => {
@@ -454,8 +453,9 @@ impl Lab {
             Notice::Propose { update: Update::NodeUp { node, .. }, .. } => {
                 if let Some((times, error)) = self.failing.filter(|(times, _)| *times > 0) {
                     self.failing = Some((times - 1, error));
-                    return self
-                        .act(me, |membership, step| membership.join_failed(node, error, step));
+                    return self.act(me, |membership, step| {
+                        membership.join_failed(node, ClusterError(error), step)
+                    });
                 }
                 let told = self.members(me.0).without(NodeSet::only(me));
                 self.act(me, |membership, step| membership.admit(node, step));
@@ -487,7 +487,7 @@ impl Lab {
     /// Another part of the service ends it.
     pub fn end_service(&mut self, n: u8, reason: HaltReason) {
         let node = self.node(n);
-        node.membership = Membership::new();
+        node.membership = Membership::default();
         node.halted = Some(reason);
         self.again(NodeId(n));
     }

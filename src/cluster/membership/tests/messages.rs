@@ -3,8 +3,7 @@
 use super::super::channel::Channel;
 use super::lab::*;
 use crate::base::{SimTime, Streams, seeds};
-use crate::cluster::ids::NodeId;
-use crate::cluster::profile::ClusterProfile;
+use crate::cluster::{ClusterProfile, NodeId};
 use crate::wire::cluster::Segment;
 use std::collections::BTreeMap;
 

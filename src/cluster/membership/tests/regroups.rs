@@ -2,10 +2,7 @@
 
 use super::super::regroup::{Verdict, majority_of_previous};
 use super::lab::*;
-use crate::cluster::config::{NetworkRole, QuorumKind};
-use crate::cluster::ids::NodeId;
-use crate::cluster::io::HaltReason;
-use crate::cluster::profile::{ClusterProfile, Survival};
+use crate::cluster::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
 
 fn four(seed: u64) -> Lab {
     let mut lab = Lab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();
@@ -221,7 +218,7 @@ fn a_regroup_of_all_changes_nothing_and_is_over_in_a_few_ticks() {
 #[test]
 fn bytes_from_strangers_are_nothing() {
     let mut lab = four(1);
-    let network = crate::cluster::ids::NetworkId(0);
+    let network = crate::cluster::NetworkId(0);
     let from = std::net::Ipv4Addr::new(10, 0, 0, 2);
     for seed in 0..1000u64 {
         let mut bytes = b"WSMC\x01".to_vec();

@@ -2,8 +2,7 @@
 
 use super::lab::*;
 use crate::base::{SimDuration, seeds};
-use crate::cluster::ids::{NodeId, NodeSet};
-use crate::cluster::profile::ClusterProfile;
+use crate::cluster::{ClusterProfile, NodeId, NodeSet};
 
 fn profile(nodes: u8) -> ClusterProfile {
     if nodes > 4 { ClusterProfile::w2k3(1) } else { ClusterProfile::w2k(3) }

@@ -2,10 +2,8 @@
 
 use super::lab::*;
 use crate::base::{SimDuration, SimTime, Streams, seeds};
-use crate::cluster::ids::*;
-use crate::cluster::io::*;
-use crate::cluster::profile::ClusterProfile;
 use crate::cluster::step::Notice;
+use crate::cluster::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
 
 /// How one game between a defender (node 1) and challengers ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -5,15 +5,14 @@
 
 use super::super::Quorum;
 use crate::base::{Now, Outbox, SimDuration, SimTime, Stream, WallTime};
-use crate::cluster::config::*;
-use crate::cluster::database::Database;
 use crate::cluster::disks::DiskDriver;
-use crate::cluster::ids::*;
-use crate::cluster::io::*;
-use crate::cluster::profile::ClusterProfile;
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::update::DbChange;
-use crate::cluster::{ClusterEvent, DbData};
+use crate::cluster::{
+    ClusterConfig, ClusterEvent, ClusterOutput, ClusterProfile, Database, DbChange, DbData,
+    DiskConfig, DiskId, FileOperation, FileResult, GroupId, NodeConfig, NodeId, NodeSet, Part,
+    Place, QuorumKind, ResourceConfig, ResourceId, ResourceKind, ScsiCommand, ScsiResult,
+    StartSwitches, Ticket,
+};
 use crate::wire::cluster::RpcKind;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -619,7 +618,7 @@ impl Lab {
             |n: &Notice| matches!(n, Notice::DatabaseReady { .. } | Notice::CannotForm { .. });
         match self.wait(node, span, ended) {
             Some(Notice::DatabaseReady { .. }) => Ok(()),
-            Some(Notice::CannotForm { error }) => Err(error),
+            Some(Notice::CannotForm { error }) => Err(error.0),
             _ => Err(1),
         }
     }

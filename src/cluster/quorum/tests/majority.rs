@@ -3,11 +3,8 @@
 use super::lab::*;
 use super::power::{Cluster, SWITCHES};
 use crate::base::{SimDuration, Streams, seeds};
-use crate::cluster::config::QuorumKind;
-use crate::cluster::ids::*;
-use crate::cluster::io::{HaltReason, StartSwitches};
-use crate::cluster::profile::ClusterProfile;
 use crate::cluster::step::Notice;
+use crate::cluster::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
 use std::sync::Arc;
 
 fn cluster(nodes: u8, seed: u64) -> Cluster {

@@ -3,12 +3,11 @@
 
 use super::power::{Cluster, SWITCHES};
 use crate::base::{SimDuration, Streams, seeds};
-use crate::cluster::io::{Part, Ticket};
-use crate::cluster::profile::ClusterProfile;
 use crate::cluster::quorum::log::{self, Checkpoint, Entry, Record};
 use crate::cluster::quorum::tests::lab::Tear;
-use crate::cluster::step::{Notice, QuorumFileOperation, QuorumFileResult};
-use crate::cluster::{NodeId, NodeSet};
+use crate::cluster::step::Notice;
+use crate::cluster::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
+use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult};
 use proptest::prelude::*;
 
 /// A history of a three-node cluster. After every power cut some node forms, and what it finds must be a
@@ -201,7 +200,7 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
             _ => None,
         }
     };
-    let content = Some(QuorumFileResult::Content(Some(b"saved".to_vec())));
+    let content = Some(QuorumFileResult::Content(b"saved".to_vec()));
     let replace = QuorumFileOperation::Replace(b"saved".to_vec());
     let ticket = ask(&mut cluster, 2, 1, replace);
     assert_eq!(done(&mut cluster, 2, ticket), Some(QuorumFileResult::Done));
@@ -219,7 +218,7 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     assert!(cluster.move_to(2));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Done));
     let ticket = ask(&mut cluster, 1, 5, QuorumFileOperation::Read);
-    assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Content(None)));
+    assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Missing));
     // Nobody holds it for too long.
     let all: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
     cluster.lab.act(1, |it, step| it.quorum.members_changed((all, 1), &it.database, step));

@@ -2,14 +2,13 @@
 
 use super::lab::*;
 use crate::base::{SimDuration, Stream, Streams};
-use crate::cluster::database::Database;
-use crate::cluster::ids::*;
-use crate::cluster::io::StartSwitches;
-use crate::cluster::profile::{BadLog, ClusterProfile};
-use crate::cluster::quorum::{NOT_ONLINE, journal, log};
+use crate::cluster::quorum::{journal, log};
 use crate::cluster::step::Notice;
-use crate::cluster::update::DbChange;
+use crate::cluster::{
+    BadLog, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
+};
 use crate::registry::KeyPath;
+use crate::wire::cluster::errors;
 use std::cell::Cell;
 
 pub const SWITCHES: StartSwitches = StartSwitches {
@@ -216,9 +215,9 @@ impl Cluster {
         let mut next = self.lab.nodes[owner].database.clone();
         next.apply(changes).expect("it sets a value");
         match logged {
-            Some(Notice::Logged { ok: true, .. }) => {}
-            Some(_) => return Err(self.lab.nodes[owner].quorum.last_error()),
-            None => {
+            Some(Notice::Logged { result: Ok(()), .. }) => {}
+            Some(Notice::Logged { result: Err(error), .. }) => return Err(error.0),
+            _ => {
                 // In doubt: it may be found again.
                 self.states.push(next.digest());
                 return Err(0);
@@ -627,7 +626,7 @@ fn a_change_on_its_way_survives_a_checkpoint() {
         let sequence = cluster.sequence + 1;
         let changes = change(1, 20);
         cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
-        let logged = |n: &Notice| *n == Notice::Logged { sequence, ok: true };
+        let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
         assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
         // A checkpoint comes in between: a node goes down, or the time has come.
         if all_up {
@@ -653,7 +652,7 @@ fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
     // The service stops: its last checkpoint is the next thing to do.
     cluster.lab.act(0, |it, step| it.quorum.close(&it.database, step));
-    let logged = |n: &Notice| *n == Notice::Logged { sequence, ok: true };
+    let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
     assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
     for node in cluster.up() {
         let it = &mut cluster.lab.nodes[node];
@@ -762,9 +761,11 @@ fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
 /// While the quorum is given back nothing is logged: the next owner has the change. The last node has nobody.
 #[test]
 fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
-    for (alone, stops, result) in
-        [(true, false, Err(NOT_ONLINE)), (true, true, Err(NOT_ONLINE)), (false, false, Ok(()))]
-    {
+    for (alone, stops, result) in [
+        (true, false, Err(errors::NOT_ONLINE.0)),
+        (true, true, Err(errors::NOT_ONLINE.0)),
+        (false, false, Ok(())),
+    ] {
         let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
         assert!(alone || cluster.join(1));
         cluster.commit(20).expect("there is room");

@@ -1,6 +1,7 @@
 //! Numbers of the things a cluster is made of. Each points into the cluster database, where the thing's
 //! key is named after it.
 
+use super::layout::*;
 use std::fmt;
 
 /// A node, numbered from 1 as `HKLM\Cluster\Nodes` numbers them.
@@ -26,6 +27,20 @@ pub struct DiskId(pub u16);
 /// A set of nodes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeSet(u64);
+
+layout!(struct NodeId { 0 });
+layout!(struct GroupId { 0 });
+layout!(struct NodeSet { 0 });
+
+/// Nobody has the number zero.
+impl Wire<'_> for Option<NodeId> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        out.push(self.map_or(0, |node| node.0));
+    }
+    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+        Ok(Some(NodeId::read(reader)?).filter(|node| node.0 != 0))
+    }
+}
 
 impl NodeId {
     /// The highest number a node can have: beyond every product, for studies of larger clusters.

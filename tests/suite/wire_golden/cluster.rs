@@ -1,0 +1,273 @@
+//! Golden bytes of every kind of message between the nodes of a cluster, written out by hand.
+
+use super::samples::spelled;
+use std::collections::BTreeSet;
+use winstorm::base::SimTime;
+use winstorm::wire::cluster::*;
+
+const HEADER: Header = Header {
+    from: 2,
+    to: 3,
+    instance: 0x0403_0201,
+    incarnation: 0x11,
+    to_incarnation: 0x2200_0000_0000_0000,
+};
+
+/// The header's bytes of a datagram of this type.
+pub fn golden(code: u8, body: &[u8]) -> Vec<u8> {
+    let mut bytes = b"WSMC\x01".to_vec();
+    bytes.extend_from_slice(&[code, 2, 3, 1, 2, 3, 4, 0x11, 0, 0, 0, 0, 0, 0, 0]);
+    bytes.extend_from_slice(&[0, 0, 0, 0, 0, 0, 0, 0x22]);
+    bytes.extend_from_slice(body);
+    bytes
+}
+
+const NODE: NodeId = NodeId(3);
+const ORIGIN: UpdateOrigin = UpdateOrigin { node: NodeId(2), start: 7, number: 9 };
+const PAUSED: Update = Update::NodePaused { node: NODE, paused: true };
+const NUMBERED: Numbered = Numbered { sequence: 5, origin: ORIGIN, update: PAUSED };
+
+/// Golden bytes, and how bytes of their type are read and written again.
+#[derive(Clone, Debug)]
+pub struct Sample {
+    pub bytes: Vec<u8>,
+    pub again: fn(&[u8]) -> Decoded<Vec<u8>>,
+}
+
+/// Holds values of a type against their bytes, both ways. `every`: no kind of the enum is without a sample.
+macro_rules! samples {
+    (every $type:ident: $($rows:tt)*) => {{
+        let samples = samples!($type: $($rows)*);
+        has_every_kind(stringify!($type), $type::CODES, &samples, 0);
+        samples
+    }};
+    ($type:ident: $($value:expr => $digits:expr,)*) => {
+        vec![$({
+            let (value, bytes): ($type, _) = ($value, spelled(&$digits));
+            assert_eq!(value.to_bytes(), bytes, "{value:?}");
+            assert_eq!($type::decode(&bytes), Ok(value));
+            Sample { bytes, again: |bytes| $type::decode(bytes).map(|value| value.to_bytes()) }
+        }),*]
+    };
+}
+
+fn has_every_kind(name: &str, codes: &[u8], samples: &[Sample], code_at: usize) {
+    let shown: BTreeSet<u8> = samples.iter().map(|sample| sample.bytes[code_at]).collect();
+    for code in codes {
+        assert!(shown.contains(code), "kind {code} of {name} has no golden bytes");
+    }
+}
+
+fn datagrams() -> Vec<Sample> {
+    let packet = |body| Packet { header: HEADER, body };
+    let of = |code: u8, body: &str| {
+        format!("57534d43 01 {code:02x} 02 03 01020304 1100000000000000 0000000000000022 {body}")
+    };
+    let applicant = Applicant { version_highest: 3, version_lowest: 2, account: 0x0100 };
+    let regroup = Regroup {
+        epoch: 9,
+        stage: Stage::Pruning,
+        members: 7,
+        left: 0,
+        owners: 2,
+        frozen: 3,
+        won: 2,
+        proposal: Proposal { by: 1, arbiter: 2, owner: 4, set: 3 },
+        row_nodes: 5,
+        rows: vec![1, 6],
+    };
+    let segment = Segment { sequence: 4, ack: 3, also: 2, kind: 1, flags: 1, bytes: b"abc" };
+    assert!(segment.is_last());
+    let samples = samples! { Packet:
+        packet(Body::Heartbeat { epoch: 5, members: 7 })
+            => of(1, "0500000000000000 0700000000000000") + &"00".repeat(62),
+        packet(Body::Regroup(regroup)) => of(2, "0900000000000000 03
+            0700000000000000 0000000000000000 0200000000000000 0300000000000000 0200000000000000
+            01 02 04 0300000000000000                           # the proposal
+            0500000000000000 0100000000000000 0600000000000000  # the rows of nodes 1 and 3"),
+        packet(Body::Poison { epoch: 5, members: 7 }) => of(3, "0500000000000000 0700000000000000"),
+        packet(Body::Leave { epoch: 5 }) => of(4, "0500000000000000"),
+        packet(Body::Probe(applicant)) => of(5, "03000000 02000000 00010000"),
+        packet(Body::Offer { state: OFFER_READY, members: 6 }) => of(6, "01 0600000000000000"),
+        packet(Body::Join(applicant)) => of(7, "03000000 02000000 00010000"),
+        packet(Body::Refusal { error: ClusterError(5083) }) => of(8, "db130000"),
+        packet(Body::Segment(segment))
+            => of(9, "0400000000000000 0300000000000000 0200000000000000 01 01 0300 616263"),
+        packet(Body::ShutsDown { epoch: 5 }) => of(10, "0500000000000000"),
+        packet(Body::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
+    };
+    has_every_kind("Body", Body::CODES, &samples, 5);
+    let kinds = samples! { every RpcKind:
+        RpcKind::GlobalUpdate => "01",
+        RpcKind::Failover => "02",
+        RpcKind::QuorumFile => "03",
+        RpcKind::Checkpoint => "05",
+    };
+    [samples, kinds].concat()
+}
+
+fn joins() -> Vec<Sample> {
+    let (joiner, incarnation) = (NODE, 6);
+    let messages = samples! { every JoinMessage:
+        JoinMessage::Snapshot { epoch: 2, sequence: 8, members: vec![(NodeId(1), 4)], bytes: b"db" }
+            => "01 0200000000000000 0800000000000000 01 01 0400000000000000 6462",
+        JoinMessage::Loaded { sequence: 8 } => "02 0800000000000000",
+        JoinMessage::Announcement { joiner, incarnation } => "03 03 0600000000000000",
+        JoinMessage::Answer { joiner, incarnation, result: Err(ClusterError(5041)) }
+            => "04 03 0600000000000000 b1130000",
+        JoinMessage::End { joiner, incarnation } => "05 03 0600000000000000",
+        JoinMessage::Unknown { code: 9, bytes: &[1] } => "09 01",
+    };
+    let snapshot = samples! { Snapshot:
+        Snapshot { hive: vec![1, 2, 3], updates: vec![], failover: vec![9], quorum_owner: Some(NODE) }
+            => "03000000 010203 00000000 01000000 09 03",
+    };
+    let order = samples! { UpdateOrder:
+        UpdateOrder { locker: Some(NODE), sequence: 5, seen: vec![ORIGIN] }
+            => "03 0500000000000000 01000000 02 07000000 09000000",
+    };
+    let [members, paused, stopping] = [7, 2, 4].map(NodeSet::from_bits);
+    let row = OwnerRow { owner: None, generation: 6, vacant: true, failovers: vec![SimTime(8)] };
+    let table = samples! { OwnerTable:
+        OwnerTable { members, paused, stopping, groups: vec![(GroupId(5), row)] }
+            => "0700000000000000 0200000000000000 0400000000000000 01000000
+                0500 00 06000000 01 01000000 0800000000000000",
+    };
+    [messages, snapshot, order, table].concat()
+}
+
+fn updates() -> Vec<Sample> {
+    let numbered = "0500000000000000 02 07000000 09000000 03000000 020301";
+    let messages = samples! { every UpdateMessage:
+        UpdateMessage::Ask { origin: ORIGIN, update: PAUSED } => "01 02 07000000 09000000 020301",
+        UpdateMessage::Answer { start: 7, number: 9, result: Ok(()) } => "02 07000000 09000000 00000000",
+        UpdateMessage::Request { number: 4 } => "03 04000000",
+        UpdateMessage::Grant { number: 4, sequence: 5 } => "04 04000000 0500000000000000",
+        UpdateMessage::Apply(NUMBERED) => format!("05 {numbered}"),
+        UpdateMessage::Applied { sequence: 5 } => "06 0500000000000000",
+        UpdateMessage::Unlock { number: 4 } => "07 04000000",
+        UpdateMessage::Report(RepairReport { epoch: 2, sequence: 4, known: vec![NUMBERED] })
+            => format!("08 0200000000000000 0400000000000000 01 {numbered}"),
+        UpdateMessage::Repaired { epoch: 2 } => "09 0200000000000000",
+    };
+    let updates = samples! { every Update:
+        Update::Database(vec![DbChange::DeleteKey("K".into())]) => "01 01000000 02 01000000 4b",
+        PAUSED => "02 03 01",
+        Update::NodeUp { node: NODE, after: 8 } => "03 03 0800000000000000",
+        Update::GroupOwner { group: GroupId(5), node: NODE, generation: 6, reason: OwnerChange::Claimed }
+            => "04 0500 03 06000000 02",
+    };
+    let reasons = samples! { every OwnerChange:
+        OwnerChange::Moved => "00",
+        OwnerChange::FailedOver => "01",
+        OwnerChange::Claimed => "02",
+    };
+    let changes = samples! { every DbChange:
+        DbChange::CreateKey("K".into()) => "01 01000000 4b",
+        DbChange::DeleteKey("K".into()) => "02 01000000 4b",
+        DbChange::SetValue { key: "K".into(), name: "N".into(), data: DbData::Number(7) }
+            => "03 01000000 4b 01000000 4e 02 07000000",
+        DbChange::DeleteValue { key: "K".into(), name: "N".into() } => "04 01000000 4b 01000000 4e",
+    };
+    let data = samples! { every DbData:
+        DbData::Text("ä".into()) => "01 02000000 c3a4",
+        DbData::Number(0x0102) => "02 02010000",
+        DbData::Texts(vec!["a".into(), String::new()]) => "03 02000000 01000000 61 00000000",
+        DbData::Bytes(vec![0xFF, 0]) => "04 02000000 ff00",
+    };
+    [messages, updates, reasons, changes, data].concat()
+}
+
+fn failovers() -> Vec<Sample> {
+    let request = |task, to, key: &str| {
+        let what = OwnerRequest { task, id: 5, to, key: key.into() };
+        FailoverMessage::Request { request: 4, what }
+    };
+    let messages = samples! { every FailoverMessage:
+        request(OwnerTask::MoveGroup, Some(NODE), "") => "01 04000000 06 0500 03",
+        request(OwnerTask::AddCheckpoint, None, r"A\B") => "01 04000000 08 0500 00 415c42",
+        FailoverMessage::Answer { request: 4, result: Err(ClusterError(5013)) } => "02 04000000 95130000",
+        FailoverMessage::Stopping => "03",
+    };
+    let tasks = samples! { every OwnerTask:
+        OwnerTask::OnlineResource => "01",
+        OwnerTask::OfflineResource => "02",
+        OwnerTask::FailResource => "03",
+        OwnerTask::OnlineGroup => "04",
+        OwnerTask::OfflineGroup => "05",
+        OwnerTask::MoveGroup => "06",
+        OwnerTask::DeleteResource => "07",
+        OwnerTask::AddCheckpoint => "08",
+    };
+    [messages, tasks].concat()
+}
+
+fn files() -> Vec<Sample> {
+    let messages = samples! { every FileMessage:
+        FileMessage::Request { number: 4, path: "F".into(), operation: QuorumFileOperation::Read }
+            => "01 04000000 01000000 46 01",
+        FileMessage::NotHere { number: 4 } => "02 04000000",
+        FileMessage::Answer { number: 4, result: QuorumFileResult::Failed } => "03 04000000 05",
+    };
+    let operations = samples! { every QuorumFileOperation:
+        QuorumFileOperation::Read => "01",
+        QuorumFileOperation::Replace(vec![8, 9]) => "02 0809",
+        QuorumFileOperation::Overwrite(vec![8, 9]) => "03 0809",
+        QuorumFileOperation::Delete => "04",
+        QuorumFileOperation::DeleteTree => "05",
+    };
+    let results = samples! { every QuorumFileResult:
+        QuorumFileResult::Done => "01",
+        QuorumFileResult::Missing => "02",
+        QuorumFileResult::Content(vec![8, 9]) => "03 0809",
+        QuorumFileResult::Full => "04",
+        QuorumFileResult::Failed => "05",
+    };
+    let checkpoints = samples! { every CheckpointMessage: CheckpointMessage::Recover => "02", };
+    [messages, operations, results, checkpoints].concat()
+}
+
+/// Every sample, each held against its value.
+pub fn all() -> Vec<Sample> {
+    [datagrams(), joins(), updates(), failovers(), files()].concat()
+}
+
+#[test]
+fn every_kind_of_message_is_its_golden_bytes() {
+    all();
+}
+
+#[test]
+fn no_enum_with_a_layout_is_without_samples() {
+    let here = include_str!("cluster.rs");
+    let sources = crate::tidy::files(&["src/wire/cluster"], &[".rs"]);
+    let text: String = sources.iter().map(|path| crate::tidy::read(path)).collect();
+    let names =
+        text.split("layout!(enum ").skip(1).filter_map(|rest| rest.split([' ', '<']).next());
+    let without: Vec<&str> =
+        names.filter(|name| !here.contains(&format!("every {name}:"))).collect();
+    assert_eq!(without, ["Body"], "which is shown within its datagrams");
+}
+
+#[test]
+fn what_is_no_datagram_is_refused() {
+    let good = golden(8, &[1, 0, 0, 0]);
+    for len in 0..good.len() {
+        assert_eq!(Packet::decode(&good[..len]), Err(ClusterWireError::Truncated(len)));
+    }
+    let long = golden(8, &[1, 0, 0, 0, 0]);
+    assert_eq!(Packet::decode(&long), Err(ClusterWireError::TooLong(1)));
+    let mut other = good.clone();
+    other[4] = 2;
+    assert_eq!(Packet::decode(&other), Err(ClusterWireError::Version(2)));
+    other[0] = b'X';
+    assert_eq!(Packet::decode(&other), Err(ClusterWireError::Magic));
+    let mut heartbeat = golden(1, &[0; HEARTBEAT_LEN - HEADER_LEN]);
+    heartbeat[HEARTBEAT_LEN - 1] = 1;
+    assert_eq!(Packet::decode(&heartbeat), Err(ClusterWireError::Padding));
+}
+
+#[test]
+fn absurd_counts_are_refused_before_anything_is_allocated() {
+    assert_eq!(Update::decode(&[1, 255, 255, 255, 255]), Err(ClusterWireError::TooMany(u32::MAX)));
+}
