@@ -92,6 +92,8 @@ samba_folders() {
     lock directory = $1/run
     pid directory = $1/run
     ncalrpc dir = $1/run/ncalrpc
+    # Else all share one socket in /run/samba, and of two that start at the same moment one gives up.
+    nmbd:socket dir = $1/run/nmbd
     log file = $1/log.%m
     log level = 0
 CONF

@@ -88,6 +88,7 @@ known() {
         sleep 0.5
     done
     say "FAIL  $1 does not know $2"
+    tail -n 20 "$work/server.log" "$work"/*/out "$work"/*/log.*
     failed=1
 }
 
