@@ -1,7 +1,8 @@
 //! `--trace`: every dispatched event as a line of JSON, with its cause.
 
-use crate::explore::{TraceLine, kind_of};
+use crate::explore::TraceLine;
 use crate::report::{Folder, OutputError, PendingFile};
+use crate::sim::kind::kind_of;
 use serde::Serialize;
 use std::io::{self, Write};
 

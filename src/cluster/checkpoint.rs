@@ -33,7 +33,7 @@ use std::collections::BTreeMap;
 
 /// A save that failed while the resource is online is tried again after this time, until the disk takes it.
 /// Not published.
-const RETRY: SimDuration = SimDuration::from_secs(60);
+pub(super) const RETRY: SimDuration = SimDuration::from_secs(60);
 /// Tickets of watches have this bit; the rest is the slot.
 const WATCH: u32 = 1 << 31;
 

@@ -17,7 +17,7 @@ const AFTERMATH: SimDuration = SimDuration::from_hours(1);
 const MEASURED_MAX: usize = 200;
 
 /// What one occurrence did.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Damage {
     from: SimTime,
     until: SimTime,
@@ -42,17 +42,8 @@ impl Damages {
             let again = later.find(|other| other.fault == o.fault).map_or(SimTime::MAX, |o| o.from);
             let before = SimTime(again.0.saturating_sub(1));
             let until = o.until.unwrap_or(before);
-            Damage {
-                from: o.from,
-                until,
-                aftermath: SimTime(until.0.saturating_add(AFTERMATH.0)).min(before).max(until),
-                detect: Distribution::of_durations(),
-                unresolved: Distribution::of_durations(),
-                recovered: None,
-                not_recovered: 0,
-                failed: 0,
-                stale: 0,
-            }
+            let aftermath = SimTime(until.0.saturating_add(AFTERMATH.0)).min(before).max(until);
+            Damage { from: o.from, until, aftermath, ..Damage::default() }
         };
         Damages(occurrences.iter().enumerate().take(MEASURED_MAX).map(damage).collect())
     }

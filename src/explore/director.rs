@@ -5,61 +5,24 @@
 //! does of itself (its next look-up, its next outage) is an event of that host, drawn from a stream that
 //! rests as 16 bytes between two draws.
 
+use super::timeline::Timeline;
 use crate::base::{ActorId, Event, RestingStream, Scheduler, SimTime, Streams};
 use crate::scenario::{
-    Boot, EntryRef, HostRef, LATER, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef,
-    WorkloadRef,
+    Boot, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef, WorkloadRef,
 };
 use crate::sim::kernel::Kernel;
-use crate::sim::{DIRECTOR_EVENT, World};
+use crate::sim::{World, kind};
 use std::sync::Arc;
-
-/// Kinds of the director's events; the low 24 bits are an index.
-mod kind {
-    use super::DIRECTOR_EVENT;
-    /// Switch the target host on.
-    pub const BOOT: u32 = DIRECTOR_EVENT;
-    /// Begin an occurrence of a fault.
-    pub const BEGIN: u32 = DIRECTOR_EVENT + (1 << 24);
-    /// End it.
-    pub const END: u32 = DIRECTOR_EVENT + (2 << 24);
-    /// Carry out a step.
-    pub const STEP: u32 = DIRECTOR_EVENT + (3 << 24);
-    /// The target host does what the workload says next.
-    pub const WORK: u32 = DIRECTOR_EVENT + (4 << 24);
-    /// The target host comes back from an outage of the workload.
-    pub const BACK: u32 = DIRECTOR_EVENT + (5 << 24);
-    /// A probe's look-up.
-    pub const PROBE: u32 = DIRECTOR_EVENT + (6 << 24);
-    pub const MASK: u32 = 0xFF00_0000;
-}
-
-/// The step that an event of the director makes, if it does.
-pub(super) fn step_of(event: &Event) -> Option<usize> {
-    let index = (event.payload & !kind::MASK) as usize;
-    (event.payload & kind::MASK == kind::STEP).then_some(index)
-}
-
-/// The occurrence of a fault that an event of the director begins (true) or ends.
-pub(super) fn fault_of(event: &Event) -> Option<(usize, bool)> {
-    let index = (event.payload & !kind::MASK) as usize;
-    match event.payload & kind::MASK {
-        kind::BEGIN => Some((index, true)),
-        kind::END => Some((index, false)),
-        _ => None,
-    }
-}
 
 /// Has what the plan says beyond the hosts' own doing come at its time.
 pub(super) struct Director {
     pub(super) plan: Arc<Plan>,
     streams: Streams,
     pub(super) lasting: Lasting,
-    occurrences: Vec<Occurrence>,
+    /// All occurrences of faults, by begin.
+    pub(super) occurrences: Vec<Occurrence>,
     /// By workload: the stream of each of its hosts, in the workload's order.
     resting: Vec<Vec<RestingStream>>,
-    /// Steps carried out since the last look, in words, with what came of them at once.
-    pub(super) told: Vec<(StepRef, String)>,
     /// What has no effect in this run.
     pub(super) without: Option<EntryRef>,
 }
@@ -82,43 +45,39 @@ impl Director {
             })
             .collect();
         let lasting = Lasting::new(places, streams);
-        Director { streams, lasting, occurrences, resting, told: Vec::new(), without: None, plan }
+        Director { streams, lasting, occurrences, resting, without: None, plan }
     }
 
-    /// Schedules everything that is known before the run: boots, faults, steps, first look-ups. `lane` is
-    /// called before each batch so that the events belong to the actor that causes them.
-    pub(super) fn schedule(
-        &mut self,
-        sched: &mut Kernel,
-        mut lane: impl FnMut(&mut Kernel, ActorId),
-    ) {
+    /// Schedules everything that is known before the run: boots, faults, steps, first look-ups. Each event
+    /// belongs to the actor that causes it.
+    pub(super) fn schedule(&mut self, sched: &mut Kernel) {
         let (plan, places) = (self.plan.clone(), &self.lasting.places);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             if let Boot::Between { low, high } = host.boot {
                 let mut stream = self.streams.stream(&format!("host/{}/first-boot", host.name));
-                lane(sched, actor);
+                sched.set_lane(actor);
                 sched.schedule(SimTime(stream.between(low.0, high.0)), actor, kind::BOOT);
             }
         }
         for (index, occurrence) in self.occurrences.iter().enumerate() {
             let actor = places.fault_actors[occurrence.fault.index()];
-            lane(sched, actor);
+            sched.set_lane(actor);
             sched.schedule(occurrence.from, actor, kind::BEGIN | index as u32);
         }
         for (index, step) in plan.steps.iter().enumerate() {
-            lane(sched, places.operator);
+            sched.set_lane(places.operator);
             sched.schedule(step.at, places.operator, kind::STEP | index as u32);
         }
         for (index, probe) in plan.probes.iter().enumerate() {
             if let Source::Lookup(..) = probe.what.from {
-                lane(sched, places.operator);
+                sched.set_lane(places.operator);
                 let at = SimTime::ZERO + probe.every;
                 sched.schedule(at, places.operator, kind::PROBE | index as u32);
             }
         }
         for (index, workload) in plan.workloads.iter().enumerate() {
-            lane(sched, places.workload_actors[index]);
+            sched.set_lane(places.workload_actors[index]);
             for (place, host) in workload.what.hosts.iter().enumerate() {
                 let mut stream = self.streams.resume(self.resting[index][place]);
                 let at = (workload.what.first)(&mut stream);
@@ -130,28 +89,35 @@ impl Director {
         }
     }
 
-    /// Takes one of the director's events.
-    pub(super) fn on_event(&mut self, event: Event, world: &mut World, sched: &mut Kernel) {
-        let index = (event.payload & !kind::MASK) as usize;
-        if self.leaves_out(event) {
-            return;
-        }
+    /// Takes one of the director's events, and tells the timeline.
+    pub(super) fn on_event(
+        &mut self,
+        event: Event,
+        world: &mut World,
+        sched: &mut Kernel,
+        timeline: &mut Timeline,
+    ) {
+        let index = (event.payload & kind::INDEX) as usize;
         let host = HostRef(event.target.0);
         let mut stage = Stage { plan: &self.plan, world, sched, lasting: &mut self.lasting };
-        match event.payload & kind::MASK {
+        match event.payload & !kind::INDEX {
             kind::BOOT | kind::BACK => stage.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
+                timeline.fault_moment(event.time, occurrence, "begins");
                 if let Some(until) = occurrence.until {
                     let actor = stage.lasting.places.fault_actors[occurrence.fault.index()];
                     stage.sched.schedule(until, actor, kind::END | index as u32);
                 }
             }
-            kind::END => self.occurrences[index].end(&mut stage),
+            kind::END => {
+                self.occurrences[index].end(&mut stage);
+                timeline.fault_moment(event.time, &self.occurrences[index], "over");
+            }
             kind::STEP => {
                 let step = StepRef(index as u32);
-                self.told.push((step, self.plan.steps[step.index()].make(step, &mut stage)));
+                timeline.stepped(event.time, step, self.plan.steps[index].make(step, &mut stage));
             }
             kind::WORK => {
                 let workload = &self.plan.workloads[index].what;
@@ -178,7 +144,7 @@ impl Director {
                 let at = stage.now() + probe.every;
                 stage.sched.schedule(at, event.target, kind::PROBE | index as u32);
             }
-            LATER => stage.go_on(host),
+            kind::LATER => stage.go_on(host),
             other => debug_assert!(false, "an event of kind {other:#x} is nobody's"),
         }
     }
@@ -192,8 +158,8 @@ impl Director {
     /// The entry of the scenario that an event carries out; `None` for what hosts and probes do anyway, and
     /// for what only ends something.
     fn entry_of(&self, event: Event) -> Option<EntryRef> {
-        let index = event.payload & !kind::MASK;
-        match event.payload & kind::MASK {
+        let index = event.payload & kind::INDEX;
+        match event.payload & !kind::INDEX {
             kind::BEGIN => Some(EntryRef::Fault(self.occurrences[index as usize].fault)),
             kind::STEP => Some(EntryRef::Step(StepRef(index))),
             kind::WORK => Some(EntryRef::Workload(WorkloadRef(index))),
@@ -203,10 +169,5 @@ impl Director {
             },
             _ => None,
         }
-    }
-
-    /// All occurrences of faults, by begin.
-    pub(super) fn occurrences(&self) -> &[Occurrence] {
-        &self.occurrences
     }
 }

@@ -5,7 +5,6 @@
 //! "Not judged" is no failure. Nor does an expectation count that is an echo: one that asks the place where a
 //! step writes for the very thing it writes, before anything else has happened (see [`is_echo`]).
 
-use super::build::BuildError;
 use super::pool::in_order;
 use super::run::{RunOptions, run};
 use crate::base::{SimDuration, SimTime};
@@ -60,7 +59,9 @@ pub fn without_each_entry(
     let work = |job: u64| {
         let (index, without) = jobs[job as usize];
         let (name, plan) = &scenarios[index];
-        Some(verdicts(name, plan, without))
+        let result = run(name, plan, RunOptions { without, ..RunOptions::default() });
+        // Without what the rules of protocols add to them.
+        Some(result.map(|run| run.expectations.into_iter().take(plan.expects.len()).collect()))
     };
     let mut outcomes: Vec<Vec<ExpectationResult>> = Vec::new();
     let mut error = None;
@@ -75,16 +76,6 @@ pub fn without_each_entry(
             take(index, error.take().map_or_else(|| Ok(told(&scenarios[index].1, outcomes)), Err));
         }
     });
-}
-
-/// How the expectations of a plan come out, without what the clusters' own rules add to them.
-fn verdicts(
-    name: &str,
-    plan: &Arc<Plan>,
-    without: Option<EntryRef>,
-) -> Result<Vec<ExpectationResult>, BuildError> {
-    let result = run(name, plan, RunOptions { without, ..RunOptions::default() })?;
-    Ok(result.expectations.into_iter().take(plan.expects.len()).collect())
 }
 
 /// What the runs say: the first is that with everything in place.

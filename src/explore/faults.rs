@@ -4,9 +4,7 @@
 //! were. What is decided here is also what the charts shade and the expectations refer to.
 
 use crate::base::{SimDuration, SimTime, Stream, Streams};
-use crate::scenario::{
-    DurationRange, FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan,
-};
+use crate::scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
 /// Occurrences of one fault at most; a schedule with more is cut off there. A fault every second of a
 /// whole day stays below.
@@ -20,7 +18,7 @@ pub(super) fn occurrences(plan: &Plan, streams: Streams) -> Vec<Occurrence> {
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
         for from in begins(fault, plan.duration, &mut when) {
-            let until = fault.length().map(|range| from + draw(range, &mut lasts));
+            let until = fault.length().map(|range| from + lasts.duration(range.low, range.high));
             let hosts = fault.what.hosts.as_ref();
             let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
             all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
@@ -29,11 +27,6 @@ pub(super) fn occurrences(plan: &Plan, streams: Streams) -> Vec<Occurrence> {
     all.sort_by_key(|occurrence| (occurrence.from, occurrence.fault));
     all.iter_mut().enumerate().for_each(|(index, occurrence)| occurrence.index = index);
     all
-}
-
-/// A duration from the range.
-fn draw(range: DurationRange, stream: &mut Stream) -> SimDuration {
-    stream.duration(range.low, range.high)
 }
 
 fn begins(fault: &FaultPlan, duration: SimDuration, stream: &mut Stream) -> Vec<SimTime> {
@@ -47,7 +40,7 @@ fn begins(fault: &FaultPlan, duration: SimDuration, stream: &mut Stream) -> Vec<
             while at < until.min(end) && times.len() < OCCURRENCES_MAX {
                 times.push(at);
                 // A gap of zero would never get anywhere.
-                at += draw(every, stream).max(SimDuration(1));
+                at += stream.duration(every.low, every.high).max(SimDuration(1));
             }
             times
         }

@@ -36,15 +36,8 @@ struct Expectation {
     /// change at one host then costs one look, however many hosts there are.
     members: Vec<bool>,
     good: usize,
-    /// Of a goal after a step: whether its clock has started.
-    clock: Clock,
-}
-
-/// The clock of a goal.
-enum Clock {
-    Runs,
-    /// The step was made; it starts once all this has come.
-    Awaits(Vec<Gone>),
+    /// Of a goal after a step that was made: its clock starts once all this has come.
+    awaits: Vec<Gone>,
 }
 
 /// Follows the expectations of a run.
@@ -149,13 +142,8 @@ impl Judge {
                 && same.contains(&after)
                 && expectation.follow.can_hold_before()
             {
-                match &mut expectation.clock {
-                    Clock::Awaits(all) => all.push(gone.clone()),
-                    Clock::Runs => {
-                        expectation.clock = Clock::Awaits(vec![gone.clone()]);
-                        self.awaiting += 1;
-                    }
-                }
+                self.awaiting += usize::from(expectation.awaits.is_empty());
+                expectation.awaits.push(gone.clone());
             }
         }
     }
@@ -167,12 +155,9 @@ impl Judge {
         }
         let end = SimTime::ZERO + self.plan.duration;
         for (index, expectation) in self.expectations.iter_mut().enumerate() {
-            if let Clock::Awaits(all) = &mut expectation.clock {
-                all.retain(|gone| !gone(world));
-                if !all.is_empty() {
-                    continue;
-                }
-                expectation.clock = Clock::Runs;
+            let waited = !expectation.awaits.is_empty();
+            expectation.awaits.retain(|gone| !gone(world));
+            if waited && expectation.awaits.is_empty() {
                 self.awaiting -= 1;
                 if let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind {
                     // The deadline stood within the run when the step was made, and stays there.
@@ -207,61 +192,44 @@ impl Judge {
         view: &View<'_>,
         on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
-        self.expectations
-            .iter()
-            .map(|expectation| {
-                let condition = &expectation.plan.condition;
-                let (verdict, detail) = expectation.judge(end, measures, view, |_, _| true);
-                let (verdict, detail) = match (&expectation.follow, &condition.how) {
-                    (Follow::Tally(_, counted), How::Tally(Tally { window: Some(_), .. })) => {
-                        less_silence((verdict, detail), expectation.mode, counted)
-                    }
-                    _ => (verdict, detail),
+        let result = |one: &Expectation| {
+            let (condition, until) = (&one.plan.condition, one.until(&self.plan));
+            let mut judged = one.judge(end, measures, view, |_, _| true);
+            if let (Follow::Tally(_, counted), How::Tally(tally)) = (&one.follow, &condition.how)
+                && tally.window.is_some()
+            {
+                judged = less_silence(judged, one.mode, counted);
+            }
+            if until > end {
+                judged = one.cut_short(judged, (end, until), measures, view);
+            }
+            let about = &condition.about;
+            let never_on = !about.is_empty() && about.iter().all(|host| on[host.index()].is_none());
+            if judged.0 == Verdict::Pass && !one.awaits.is_empty() {
+                // What was there before the step says nothing about the time after it.
+                judged = (Verdict::NotJudged, "the step never took effect".into());
+            } else if judged.0 == Verdict::Pass && never_on {
+                let hosts = hosts_by_name(&self.plan, about);
+                judged = (Verdict::NotJudged, format!("never on: {hosts}"));
+            }
+            let seen = one.follow.lookups();
+            if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
+                let few =
+                    format!("{}, and {least} at least were expected", so_many(seen, "look-up"));
+                judged = match (until > end, judged.0) {
+                    (true, Verdict::Fail) => judged,
+                    (true, _) => (Verdict::NotJudged, format!("{few} by {until}")),
+                    (false, _) => (Verdict::Fail, few),
                 };
-                let until = expectation.until(&self.plan);
-                let (verdict, detail) = match until > end {
-                    true => expectation.cut_short((verdict, detail), (end, until), measures, view),
-                    false => (verdict, detail),
-                };
-                let (verdict, detail) = match (&expectation.clock, verdict) {
-                    // What was there before the step says nothing about the time after it.
-                    (Clock::Awaits(_), Verdict::Pass) => {
-                        (Verdict::NotJudged, "the step never took effect".into())
-                    }
-                    (_, verdict) => (verdict, detail),
-                };
-                let about = &condition.about;
-                let (verdict, detail) = match verdict {
-                    Verdict::Pass
-                        if !about.is_empty() && !about.iter().any(|h| on[h.index()].is_some()) =>
-                    {
-                        (
-                            Verdict::NotJudged,
-                            format!("never on: {}", hosts_by_name(&self.plan, about)),
-                        )
-                    }
-                    verdict => (verdict, detail),
-                };
-                let (verdict, detail) = match expectation.plan.lookups_min {
-                    Some(least) if expectation.follow.lookups() < least => {
-                        let seen = so_many(expectation.follow.lookups(), "look-up");
-                        let few = format!("{seen}, and {least} at least were expected");
-                        match (until > end, verdict) {
-                            (true, Verdict::Fail) => (verdict, detail),
-                            (true, _) => (Verdict::NotJudged, format!("{few} by {until}")),
-                            (false, _) => (Verdict::Fail, few),
-                        }
-                    }
-                    _ => (verdict, detail),
-                };
-                let detail = match &condition.in_the_end {
-                    Some(look) if verdict == Verdict::Fail => format!("{detail}; {}", look(view)),
-                    _ => detail,
-                };
-                let (name, kind) = (expectation.plan.name.clone(), expectation.plan.kind.word());
-                ExpectationResult { name, kind, verdict, detail }
-            })
-            .collect()
+            }
+            let (verdict, mut detail) = judged;
+            if let (Some(look), Verdict::Fail) = (&condition.in_the_end, verdict) {
+                detail += &format!("; {}", look(view));
+            }
+            let (name, kind) = (one.plan.name.clone(), one.plan.kind.word());
+            ExpectationResult { name, kind, verdict, detail }
+        };
+        self.expectations.iter().map(result).collect()
     }
 }
 
@@ -316,15 +284,8 @@ fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> 
         How::Event(..) => Follow::Signal(Signal::events(mode, stretches)),
         How::Level(_) | How::Each(_) => Follow::Signal(Signal::level(mode, stretches)),
     };
-    let members = if let How::Each(each) = how { each.hosts.len() } else { 0 };
-    Expectation {
-        plan: expect.clone(),
-        mode,
-        follow,
-        members: vec![false; members],
-        good: 0,
-        clock: Clock::Runs,
-    }
+    let members = vec![false; if let How::Each(each) = how { each.hosts.len() } else { 0 }];
+    Expectation { plan: expect.clone(), mode, follow, members, good: 0, awaits: Vec::new() }
 }
 
 impl Expectation {
@@ -459,9 +420,7 @@ impl Follow {
             _ => {}
         }
     }
-}
 
-impl Follow {
     /// How many look-ups were judged.
     fn lookups(&self) -> u64 {
         match self {

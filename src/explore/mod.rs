@@ -23,5 +23,5 @@ pub use build::BuildError;
 pub use each_entry::{Missed, WithoutEach, without_each_entry};
 pub use exports::exports;
 pub use pool::threads;
-pub use run::{RunOptions, TraceLine, first_difference, kind_of, run};
+pub use run::{RunOptions, TraceLine, first_difference, run};
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

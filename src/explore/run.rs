@@ -7,11 +7,11 @@ use super::timeline::Moments;
 use super::watch::Watch;
 use crate::base::{ActorId, Event, SimDuration, SimTime, Streams};
 use crate::measure::{NotableEvent, Readings, RunResult};
-use crate::net::{Capture, NETWORK_EVENT};
+use crate::net::Capture;
 use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
 use crate::sim::kernel::{self, Kernel};
 use crate::sim::trace::{self, Dispatched, Observer, Recording};
-use crate::sim::{PROCESSOR_EVENT, World};
+use crate::sim::{World, kind};
 use std::sync::Arc;
 
 /// What a run is asked to do beyond running.
@@ -62,31 +62,23 @@ impl kernel::World for Running {
             self.watch.judging(&self.world, |judge, view| judge.look(event.time, view));
         }
         // Only what a processor has done lets a queue shrink.
-        let worked = (event.payload == PROCESSOR_EVENT).then_some(HostRef(event.target.0));
-        let (now, mut step) = (event.time, None);
+        let worked = (event.payload == kind::CPU).then_some(HostRef(event.target.0));
+        let (now, is_step) = (event.time, event.payload & !kind::INDEX == kind::STEP);
         if let Some(event) = self.world.on_event(event, kernel) {
-            let at = event.time;
-            // Goals do not wait for the effect of a step that is to have none.
-            step = super::director::step_of(&event).filter(|_| !self.director.leaves_out(event));
-            if let Some(step) = step {
-                self.watch.judge.step(step, &self.world);
+            if self.director.leaves_out(event) {
+                return;
             }
-            self.director.on_event(event, &mut self.world, kernel);
-            if let Some((index, begins)) = super::director::fault_of(&event)
-                && !self.director.leaves_out(event)
-            {
-                self.watch.timeline.fault_moment(at, &self.director.occurrences()[index], begins);
+            if is_step {
+                self.watch.judge.step((event.payload & kind::INDEX) as usize, &self.world);
             }
-            for (step, what) in self.director.told.drain(..) {
-                self.watch.timeline.stepped(at, step, what);
-            }
+            self.director.on_event(event, &mut self.world, kernel, &mut self.watch.timeline);
         }
         let happened = !self.world.happenings.is_empty();
         if happened || worked.is_some() {
             self.watch.take_note(now, worked, &mut self.director, &self.world);
             self.world.happenings.clear();
         }
-        if happened || step.is_some() {
+        if happened || is_step {
             self.watch.judge.look_at_clocks(now, &self.world);
         }
     }
@@ -136,32 +128,6 @@ pub fn first_difference(
     Ok(first.difference(&second).map(|difference| in_words(&difference, &names)))
 }
 
-/// What an event's payload means: its kind in words, and the index in it.
-pub fn kind_of(payload: u32) -> (&'static str, u32) {
-    if payload & NETWORK_EVENT != 0 {
-        return ("packet", payload & !NETWORK_EVENT);
-    }
-    let kind = match payload >> 24 {
-        1 => "timer",
-        2 => "processor",
-        3 => "disk",
-        4 => "commit due",
-        5 => "service starts",
-        6 => "step of a program",
-        7 => "shared bus",
-        64 => "boot",
-        65 => "fault begins",
-        66 => "fault ends",
-        67 => "step",
-        68 => "workload",
-        69 => "back from outage",
-        70 => "probe",
-        71 => "rest of a step",
-        _ => "unknown",
-    };
-    (kind, payload & 0x00FF_FFFF)
-}
-
 fn in_words(difference: &trace::Difference, names: &[&str]) -> String {
     let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
     let one = |happening: &Option<trace::Happening>| match happening {
@@ -176,7 +142,7 @@ fn in_words(difference: &trace::Difference, names: &[&str]) -> String {
                 event.id,
                 event.time,
                 who(event.target),
-                kind_of(event.payload).0
+                kind::kind_of(event.payload).0
             )
         }
     };
@@ -202,7 +168,7 @@ fn run_observed<O: Observer>(
     let mut watch = Watch::new(plan.clone(), &occurrences);
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
-    director.schedule(&mut kernel, Kernel::set_lane);
+    director.schedule(&mut kernel);
     watch.judging(&world, |judge, view| judge.begin(view));
     let mut running = Running { world, director, watch };
     let mut observer = observer(actor_names.clone(), &mut running.watch);
@@ -227,24 +193,12 @@ fn run_observed<O: Observer>(
     }
     // Whoever keeps the frames learns that there will be no more of them.
     drop(running.world.net.set_capture(None));
-    let result = result(name, plan, seed, at, &kernel, running, actor_names);
-    Ok((RunResult { missing: end.since(at), ..result }, observer))
-}
-
-fn result(
-    name: &str,
-    plan: &Plan,
-    seed: u64,
-    end: SimTime,
-    kernel: &Kernel,
-    running: Running,
-    actor_names: Vec<String>,
-) -> RunResult {
+    let (end, missing) = (at, end.since(at));
     let Running { world, mut director, mut watch } = running;
     watch.probes.take(end, &world);
     watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);
-    let occurrences = director.occurrences();
+    let occurrences = &director.occurrences;
     let Readings { measures, mut series, histograms } =
         watch.measuring.end(end, occurrences, &world.net.totals());
     let measures: Vec<_> = measures.into_values().flatten().collect();
@@ -256,7 +210,7 @@ fn result(
     let hit = |o: &Occurrence| o.packets_hit(&director.lasting, &world);
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
-    RunResult {
+    let result = RunResult {
         scenario: name.to_string(),
         title: plan.title.clone(),
         seed,
@@ -265,8 +219,8 @@ fn result(
         events: kernel.events_dispatched(),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
-        missing: SimDuration::ZERO,
-        ends_early: end < SimTime::ZERO + plan.duration,
+        missing,
+        ends_early: end < planned,
         expectations,
         measures,
         series,
@@ -276,7 +230,8 @@ fn result(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
-    }
+    };
+    Ok((result, observer))
 }
 
 /// Shows events with the names of their actors.

@@ -157,14 +157,9 @@ impl Signal {
         if let Truth::Level(changes) = &mut self.truth
             && changes.last().is_some_and(|&(_, last)| last) != value
         {
-            match changes.last_mut() {
-                // Several changes at one moment are one: what counts is what it came to.
-                Some(last) if last.0 == now => {
-                    changes.pop();
-                    if changes.last().is_some_and(|&(_, last)| last) != value {
-                        changes.push((now, value));
-                    }
-                }
+            // Several changes at one moment are one: what counts is what it came to.
+            match changes.last() {
+                Some(last) if last.0 == now => _ = changes.pop(),
                 _ => changes.push((now, value)),
             }
         }
@@ -286,8 +281,6 @@ fn held(
         .map(move |((at, _), next)| (at.max(from), next.min(until)))
         // A run that ends where the stretch begins does not reach into it.
         .filter(move |&(a, b)| a < b || (a == b && a == until && from <= a))
-        .collect::<Vec<_>>()
-        .into_iter()
 }
 
 impl Signal {

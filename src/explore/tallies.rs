@@ -140,18 +140,10 @@ pub(super) fn judge_stretches(
     let Some(first) = looked.first() else {
         return (Verdict::NotJudged, "the run ended before that time".into());
     };
-    let find = |wanted: bool| looked.iter().find(|(good, _)| *good == wanted);
-    let (verdict, shown) = match mode {
-        Mode::Always | Mode::Never => match find(false) {
-            Some(bad) => (Verdict::Fail, bad),
-            None => (Verdict::Pass, first),
-        },
-        Mode::Reach | Mode::Goal { .. } => match find(true) {
-            Some(good) => (Verdict::Pass, good),
-            None => (Verdict::Fail, first),
-        },
-    };
-    (verdict, shown.1.clone())
+    // One stretch decides: that reaches it, or that breaks it.
+    let decides = mode != Mode::Always;
+    let (holds, seen) = looked.iter().find(|(holds, _)| *holds == decides).unwrap_or(first);
+    (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
 }
 
 /// Whether what a measure says of its limits now is so for good: too much is, of what cannot fall.

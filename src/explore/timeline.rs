@@ -116,9 +116,8 @@ impl Timeline {
     }
 
     /// For a trace: a fault begins or ends. The timeline has its faults from [`Timeline::spans`].
-    pub(super) fn fault_moment(&self, at: SimTime, occurrence: &Occurrence, begins: bool) {
+    pub(super) fn fault_moment(&self, at: SimTime, occurrence: &Occurrence, what: &str) {
         if let Some(moments) = &self.moments {
-            let what = if begins { "begins" } else { "over" };
             let what = format!("{}: {what}", self.span(at, occurrence).title());
             let who = "fault".to_string();
             moments.borrow_mut().push(NotableEvent { at, who, what, by: By::Host });

@@ -130,7 +130,7 @@ impl Audience for Hearing<'_> {
     }
 
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool) {
-        let (at, occurrences) = (self.at, self.director.occurrences());
+        let (at, occurrences) = (self.at, &self.director.occurrences);
         let begun = occurrences.partition_point(|o| o.from <= at);
         let recent = begun.saturating_sub(OVERLAPS_MAX)..begun;
         let hit = |o: &Occurrence| {

@@ -36,7 +36,7 @@ struct ServerView {
 }
 
 /// Collects what happens to the databases.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Convergence {
     servers: Vec<ServerView>,
     /// Changes closer together than this share a point in the chart.
@@ -46,8 +46,9 @@ pub struct Convergence {
     /// Lag by (owner, receiving server).
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
-    agree_since: Option<SimTime>,
-    disagree_since: Option<SimTime>,
+    /// Whether the servers that are up disagree, and since when they do or do not.
+    disagree: bool,
+    since: SimTime,
     disagreements: Distribution,
     disagreed_for: SimDuration,
     /// When all servers, every one of them up, began or ceased to agree.
@@ -58,18 +59,8 @@ impl Convergence {
     /// Watches these servers, all down at first.
     pub fn new(servers: Vec<String>, grain: SimDuration) -> Convergence {
         let view = |name| ServerView { name, ..ServerView::default() };
-        Convergence {
-            servers: servers.into_iter().map(view).collect(),
-            grain,
-            assigned: BTreeMap::new(),
-            lag: BTreeMap::new(),
-            lag_all: Distribution::of_durations(),
-            agree_since: Some(SimTime::ZERO),
-            disagree_since: None,
-            disagreements: Distribution::of_durations(),
-            disagreed_for: SimDuration::ZERO,
-            turns: Vec::new(),
-        }
+        let servers = servers.into_iter().map(view).collect();
+        Convergence { servers, grain, ..Convergence::default() }
     }
 
     /// A server starts with this database, or stops (`None`).
@@ -100,7 +91,7 @@ impl Convergence {
     /// A server stored a replica, or the run is over and it should have.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
         let Some(&at) = self.assigned.get(&(owner, version)) else { return };
-        let lag = self.lag.entry((owner, server)).or_insert_with(Distribution::of_durations);
+        let lag = self.lag.entry((owner, server)).or_default();
         lag.record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));
     }
@@ -129,33 +120,16 @@ impl Convergence {
         prints.next().is_none_or(|first| prints.all(|p| p == first))
     }
 
-    /// When agreement of all servers that are up last began; `None` while they disagree.
-    pub fn agree_since(&self) -> Option<SimTime> {
-        self.agree_since
-    }
-
-    /// How long after being given out changes arrived, over all servers.
-    pub fn lag(&self) -> &Distribution {
-        &self.lag_all
-    }
-
-    /// The measures; `end` closes a disagreement that still lasts.
-    pub fn measures(&self, end: SimTime, out: &mut Vec<Measure>) {
+    /// The run is over, and with it a disagreement that still lasts: the measures.
+    pub fn measures(&mut self, end: SimTime, out: &mut Vec<Measure>) {
         if self.servers.len() < 2 {
             return;
         }
+        let agreed = (!self.disagree).then(|| AGREE_SINCE.count(&[], self.since.as_secs_f64()));
+        self.turn(end);
         out.extend(LAG.of(&[], &self.lag_all));
-        let open = self.disagree_since.map_or(SimDuration::ZERO, |since| end.since(since));
-        let total = self.disagreed_for + open;
-        out.push(DISAGREE_TOTAL.count(&[], total.as_secs_f64()));
-        let mut disagreements = self.disagreements.clone();
-        if self.disagree_since.is_some() {
-            disagreements.record_duration(open);
-        }
-        out.extend(DISAGREE_TIME.of(&[], &disagreements));
-        if let Some(since) = self.agree_since {
-            out.push(AGREE_SINCE.count(&[], since.as_secs_f64()));
-        }
+        out.push(DISAGREE_TOTAL.count(&[], self.disagreed_for.as_secs_f64()));
+        out.extend(DISAGREE_TIME.of(&[], &self.disagreements).into_iter().chain(agreed));
     }
 
     /// Records known per server, and lag by pair. `name_of` names an owner.
@@ -188,19 +162,18 @@ impl Convergence {
         if self.turns.last().map_or(all, |&(_, last)| last != all) {
             self.turns.push((now, all));
         }
-        match (self.living_agree(), self.disagree_since) {
-            (true, Some(since)) => {
-                self.disagreements.record_duration(now.since(since));
-                self.disagreed_for += now.since(since);
-                self.disagree_since = None;
-                self.agree_since = Some(now);
-            }
-            (false, None) => {
-                self.agree_since = None;
-                self.disagree_since = Some(now);
-            }
-            _ => {}
+        if self.living_agree() == self.disagree {
+            self.turn(now);
         }
+    }
+
+    /// The agreement of those that are up ends, or their disagreement.
+    fn turn(&mut self, now: SimTime) {
+        if self.disagree {
+            self.disagreements.record_duration(now.since(self.since));
+            self.disagreed_for += now.since(self.since);
+        }
+        (self.disagree, self.since) = (!self.disagree, now);
     }
 }
 
@@ -223,10 +196,10 @@ mod tests {
         c.version_assigned(Ipv4Addr::new(10, 0, 0, 1), 7, at(10));
         c.replica_applied(1, Ipv4Addr::new(10, 0, 0, 1), 7, at(40));
         c.record_changed(1, 0xF00D, 1, at(40));
-        assert_eq!(c.agree_since(), Some(at(40)));
+        assert_eq!((c.disagree, c.since), (false, at(40)));
         c.record_changed(1, 1, 0, at(50));
         c.server_life(1, None, at(60)); // a dead server does not count as a disagreement...
-        assert_eq!(c.agree_since(), Some(at(60)));
+        assert_eq!((c.disagree, c.since), (false, at(60)));
         assert!(!c.agree(&[])); // ...but nobody agrees with it either
         assert_eq!(c.first_agreement(at(20)), Some(at(40)));
         assert_eq!(c.first_agreement(at(45)), Some(at(45)));

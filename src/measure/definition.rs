@@ -102,18 +102,10 @@ impl Definition {
 
     /// A distribution in short; `None` without values.
     pub fn of(&self, parts: &[&str], values: &Distribution) -> Option<Measure> {
-        debug_assert!(self.each && values.unit() == self.unit, "{} is none", self.name);
-        let (unit, n, max) = (self.unit.to_string(), values.len(), values.max());
-        (!values.is_empty()).then(|| Measure {
-            name: self.named(parts),
-            unit,
-            n,
-            min: values.min(),
-            p50: values.quantile(500).min(max),
-            p90: values.quantile(900).min(max),
-            p99: values.quantile(990).min(max),
-            max,
-        })
+        debug_assert!(self.each && self.unit == "s", "{} is none", self.name);
+        let (n, [min, p50, p90, p99, max]) = values.in_short()?;
+        let (name, unit) = (self.named(parts), self.unit.into());
+        Some(Measure { name, unit, n, min, p50, p90, p99, max })
     }
 
     /// The name with these parts instead of its capitals.

@@ -7,32 +7,28 @@ use hdrhistogram::Histogram as Hdr;
 /// How many quantiles stand for a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
 
-/// A distribution of whole numbers (nanoseconds, counts).
+/// A distribution of durations, kept in microseconds and shown in seconds.
 #[derive(Clone, Debug)]
 pub struct Distribution {
     values: Hdr<u64>,
     /// The smallest and the largest as they were, without the grain of the others.
-    ends: Option<(u64, u64)>,
-    /// What one of the recorded numbers is worth in the unit shown.
-    scale: f64,
-    unit: &'static str,
+    ends: (u64, u64),
 }
 
 impl Default for Distribution {
     fn default() -> Distribution {
-        Distribution::of_durations()
+        let values = Hdr::new(3).expect("three significant digits are allowed");
+        Distribution { values, ends: (u64::MAX, 0) }
     }
 }
 
 impl Distribution {
-    /// Durations, recorded in nanoseconds at microsecond grain, shown in seconds.
-    pub fn of_durations() -> Distribution {
-        Distribution { values: new_hdr(), ends: None, scale: 1e-6, unit: "s" }
-    }
-
     /// Adds a duration.
     pub fn record_duration(&mut self, d: SimDuration) {
-        self.add(d.0 / 1000);
+        let value = d.0 / 1000;
+        self.ends = (self.ends.0.min(value), self.ends.1.max(value));
+        let grown = self.values.record(value);
+        debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
     }
 
     /// Adds the time since something began, if it has.
@@ -40,72 +36,29 @@ impl Distribution {
         began.into_iter().for_each(|began| self.record_duration(now.since(began)));
     }
 
-    fn add(&mut self, value: u64) {
-        let (low, high) = self.ends.unwrap_or((value, value));
-        self.ends = Some((low.min(value), high.max(value)));
-        // It grows to whatever comes; only a number beyond 2^63 is cut to that.
-        let grown = self.values.record(value.min(u64::MAX >> 1));
-        debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
+    /// Only of one that has values.
+    fn seconds(&self, value: u64) -> f64 {
+        value.clamp(self.ends.0, self.ends.1) as f64 * 1e-6
     }
 
-    /// How many values.
-    pub fn len(&self) -> u64 {
-        self.values.len()
+    /// How many values there are; the smallest, the median, p90, p99 and the largest. `None` without any.
+    pub(super) fn in_short(&self) -> Option<(u64, [f64; 5])> {
+        let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
+        (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
     }
 
-    /// Whether there is none.
-    pub fn is_empty(&self) -> bool {
-        self.values.is_empty()
-    }
-
-    /// The value below which `per_mille` thousandths of all values lie, in the unit shown.
-    pub fn quantile(&self, per_mille: u32) -> f64 {
-        let (low, high) = self.ends.unwrap_or_default();
-        let value = self.values.value_at_quantile(f64::from(per_mille) / 1000.0);
-        value.clamp(low, high) as f64 * self.scale
-    }
-
-    /// The largest value, in the unit shown.
-    pub fn max(&self) -> f64 {
-        self.ends.unwrap_or_default().1 as f64 * self.scale
-    }
-
-    /// The smallest value, in the unit shown.
-    pub fn min(&self) -> f64 {
-        self.ends.unwrap_or_default().0 as f64 * self.scale
-    }
-
-    /// The unit shown.
-    pub fn unit(&self) -> &'static str {
-        self.unit
-    }
-
-    /// As a line of a chart; `None` without values.
+    /// As a line of a chart: all values if they are few, quantiles if many. `None` without any.
     pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
-        let (chart, line, unit, count) = (chart.into(), line.into(), self.unit.into(), self.len());
-        (count > 0).then(|| Histogram { chart, line, unit, count, values: self.chart_values() })
-    }
-
-    /// The values a chart draws, ascending: all of them if few, quantiles if many.
-    pub fn chart_values(&self) -> Vec<f64> {
-        let (all, n) = (self.len(), self.len().min(CHART_QUANTILES));
-        let (low, high) = self.ends.unwrap_or_default();
-        let (mut values, mut passed) = (Vec::with_capacity(n as usize), 0);
+        let (count, mut values, mut passed) = (self.values.len(), Vec::new(), 0);
         for recorded in self.values.iter_recorded() {
             passed += recorded.count_at_value();
-            let value = recorded.value_iterated_to().clamp(low, high) as f64 * self.scale;
-            // The value below which so many of all n parts lie.
-            let parts = passed * n / all;
-            values.resize(parts as usize, value);
+            // The value below which so many of all parts lie.
+            let parts = passed * count.min(CHART_QUANTILES) / count;
+            values.resize(parts as usize, self.seconds(recorded.value_iterated_to()));
         }
-        values
+        let (chart, line, unit) = (chart.into(), line.into(), "s".into());
+        (count > 0).then_some(Histogram { chart, line, unit, count, values })
     }
-}
-
-fn new_hdr() -> Hdr<u64> {
-    let mut hdr = Hdr::new(3).expect("three significant digits are allowed");
-    hdr.auto(true);
-    hdr
 }
 
 #[cfg(test)]
@@ -114,7 +67,7 @@ mod tests {
 
     #[test]
     fn quantiles_are_exact_to_three_digits() {
-        let mut d = Distribution::of_durations();
+        let mut d = Distribution::default();
         let time = &crate::measure::lookups::TIME;
         assert_eq!(time.of(&[], &d), None);
         (1..=1000).for_each(|ms| d.record_duration(SimDuration::from_millis(ms)));
@@ -123,8 +76,12 @@ mod tests {
         assert!((m.p50 - 0.5).abs() < 0.001 && (m.p99 - 0.99).abs() < 0.001, "{m:?}");
         assert!(m.max == 1.0 && m.min == 0.001 && m.p99 <= m.max, "the ends are exact: {m:?}");
         d.record_duration(SimDuration::from_days(400));
-        assert!(d.max() > 34_000_000.0, "values far above the others count too");
-        assert_eq!(d.chart_values().len(), 400);
-        assert!(d.chart_values().is_sorted());
+        let drawn = d.histogram("", "").unwrap().values;
+        assert!(
+            time.of(&[], &d).unwrap().max > 34_000_000.0,
+            "values far above the others count too"
+        );
+        assert_eq!(drawn.len(), 400);
+        assert!(drawn.is_sorted());
     }
 }

@@ -5,6 +5,7 @@ use super::distribution::Distribution;
 use super::result::{Histogram, Measure, Series};
 use crate::base::{SimDuration, SimTime};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 measures! {
     SUCCESS = latest "lookup.success", "%", More, LookUps,
@@ -108,7 +109,7 @@ struct Unresolved {
 }
 
 /// Collects look-ups.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Lookups {
     window: SimDuration,
     slow_after: SimDuration,
@@ -126,17 +127,7 @@ pub struct Lookups {
 impl Lookups {
     /// Counts in windows of this length; a right answer later than `slow_after` is called slow.
     pub fn new(sites: Vec<String>, window: SimDuration, slow_after: SimDuration) -> Lookups {
-        Lookups {
-            window,
-            slow_after,
-            sites,
-            windows: Vec::new(),
-            totals: [0; ANSWERS],
-            slow: 0,
-            time: Distribution::of_durations(),
-            unresolved: BTreeMap::new(),
-            outages: Distribution::of_durations(),
-        }
+        Lookups { window, slow_after, sites, ..Lookups::default() }
     }
 
     /// Takes a finished look-up; returns the time for which the client could not resolve the name, if this
@@ -216,11 +207,6 @@ impl Lookups {
         (self.total(Answer::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
     }
 
-    /// Pairs of client and target that still cannot resolve.
-    pub fn unresolved(&self) -> usize {
-        self.unresolved.len()
-    }
-
     /// The measures of a scenario in which somebody looks names up.
     pub fn measures(&self, out: &mut Vec<Measure>) {
         let (right, judged) = self.success();
@@ -246,31 +232,20 @@ impl Lookups {
 
     /// Success over time by site, and the distributions.
     pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
-        for (site, name) in self.sites.iter().enumerate() {
-            self.line(name, &mut |s| s == site, &mut |w| w.answers[Answer::Right as usize], series);
-        }
-        self.line(
-            "all sites, prompt",
-            &mut |_| true,
-            &mut |w| w.answers[Answer::Right as usize] - w.slow,
-            series,
-        );
+        let sites = self.sites.iter().enumerate();
+        series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
+        series.extend(self.line("all sites, prompt", 0..self.sites.len(), false));
         histograms.extend(self.time.histogram("resolve-time", "all look-ups"));
         histograms.extend(self.outages.histogram("unresolved-time", "client and name"));
     }
 
-    fn line(
-        &self,
-        name: &str,
-        wanted: &mut dyn FnMut(usize) -> bool,
-        good: &mut dyn FnMut(&Window) -> u32,
-        series: &mut Vec<Series>,
-    ) {
+    fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
         let mut points = Vec::new();
         for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
             let (mut right, mut judged) = (0u64, 0u64);
-            for (_, w) in row.iter().enumerate().filter(|(site, _)| wanted(*site)) {
-                right += u64::from(good(w));
+            for w in &row[sites.clone()] {
+                let late = if slow_is_good { 0 } else { w.slow };
+                right += u64::from(w.answers[Answer::Right as usize] - late);
                 judged += JUDGED.iter().map(|&a| u64::from(w.answers[a as usize])).sum::<u64>();
             }
             if judged > 0 {
@@ -278,15 +253,8 @@ impl Lookups {
                 points.push((SimTime(end).as_secs_f64(), percent(right, judged)));
             }
         }
-        if !points.is_empty() {
-            series.push(Series {
-                chart: "resolution".into(),
-                line: name.into(),
-                unit: "%".into(),
-                steps: false,
-                points,
-            });
-        }
+        let (chart, line, unit) = ("resolution".into(), name.into(), "%".into());
+        (!points.is_empty()).then_some(Series { chart, line, unit, steps: false, points })
     }
 }
 
@@ -320,7 +288,7 @@ mod tests {
         assert_eq!(l.record(&lookup(0, 1, Answer::Right)), None);
         assert_eq!(l.record(&lookup(10, 21, Answer::Failed)), None);
         assert_eq!(l.record(&lookup(70, 71, Answer::Stale)), None);
-        assert_eq!(l.unresolved(), 1);
+        assert_eq!(l.unresolved.len(), 1);
         let ended = l.record(&lookup(300, 300, Answer::Right));
         assert_eq!(ended, Some(Outage { since: at(10), until: at(300), is_over: true }));
         assert_eq!(l.success(), (2, 4));
@@ -328,14 +296,15 @@ mod tests {
 
     #[test]
     fn an_outage_that_nobody_sees_the_end_of_counts_too() {
-        let longest = |l: &Lookups| l.outages.max().round();
+        let longest =
+            |l: &Lookups| UNRESOLVED_TIME.of(&[], &l.outages).map_or(0.0, |m| m.max.round());
         let mut l = lookups();
         l.record(&lookup(10, 21, Answer::Failed));
         l.record(&lookup(70, 80, Answer::Failed));
         let mut off = l.clone();
         let open = Outage { since: at(10), until: at(500), is_over: false };
         assert_eq!(l.end(at(500), |_| true), [open]);
-        assert_eq!((longest(&l), l.unresolved()), (490.0, 1));
+        assert_eq!((longest(&l), l.unresolved.len()), (490.0, 1));
         off.end(at(500), |_| false);
         assert_eq!(longest(&off), 70.0, "a client that is off misses nothing");
         let mut elsewhere = lookups();

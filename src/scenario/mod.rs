@@ -74,7 +74,7 @@ pub use world_plan::{
     RouterPlan, SubnetPlan, WorldPlan,
 };
 
-pub(crate) use stage::{LATER, Lasting, Places, Stage, away};
+pub(crate) use stage::{Lasting, Places, Stage, away};
 pub use target::{Choose, HostTarget, Whoever};
 pub(crate) use target::{JUDGED_NODES, NODES};
 pub use types::{

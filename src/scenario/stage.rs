@@ -8,14 +8,11 @@ use super::world_plan::WorldPlan;
 use crate::base::{ActorId, Scheduler, SimTime, Stream, Streams};
 use crate::net::Carrier;
 use crate::sim::kernel::Kernel;
-use crate::sim::{BootTime, DIRECTOR_EVENT, Death, Life, World};
+use crate::sim::{BootTime, Death, Life, World, kind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a fault holds of a host that it keeps down: see [`Stage::hold`].
 pub const DOWN: &str = "down";
-
-/// The event by which a host goes on with what a step left for later.
-pub const LATER: u32 = DIRECTOR_EVENT + (7 << 24);
 
 /// Where the parts of a plan are in the world.
 #[derive(Clone, Debug)]
@@ -193,7 +190,7 @@ impl Stage<'_> {
         act: impl FnOnce(&mut Stage<'_>) + 'static,
     ) {
         self.lasting.later.entry((at, host)).or_default().push(Box::new(act));
-        self.sched.schedule(at, ActorId(host.0), LATER);
+        self.sched.schedule(at, ActorId(host.0), kind::LATER);
     }
 
     /// It does so now.

@@ -4,6 +4,7 @@ pub mod clock;
 pub mod cpu;
 pub mod disk;
 pub mod kernel;
+pub mod kind;
 pub mod queue;
 pub mod shared;
 pub mod trace;
@@ -33,4 +34,4 @@ pub use system::{
     AdapterSpec, Hives, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart,
     SystemSpec, same_program,
 };
-pub use world::{DIRECTOR_EVENT, HostSpec, PROCESSOR_EVENT, World};
+pub use world::{HostSpec, World};

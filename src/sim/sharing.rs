@@ -7,11 +7,12 @@ use super::disk::{Disk, DiskLease};
 use super::happening::{LogEntry, What};
 use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
+use super::kind;
 use super::shared::{
     BusFault, BusHappening, BusParams, Flush, Initiator, NodeStop, ResetScope, SharedBus,
     SharedDiskSpec, Signature, Violation,
 };
-use super::world::{World, kind};
+use super::world::World;
 use crate::base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;

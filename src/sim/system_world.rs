@@ -3,10 +3,11 @@
 use super::happening::What;
 use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
+use super::kind;
 use super::service::Notice;
 use super::system::{ProgramState, SystemPart, SystemSpec};
 use super::waiting::{ProgramStep, Waiting};
-use super::world::{World, kind};
+use super::world::World;
 use crate::base::{ActorId, Scheduler, SimDuration, SimTime, Stream};
 use crate::net::TopologyError;
 use crate::registry::{KeyPath, Registry, Value};

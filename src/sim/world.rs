@@ -10,6 +10,7 @@ use super::happening::{Happenings, What};
 use super::hardware::{Hardware, HardwareSpec};
 use super::host::{Host, HostId, Life, PARKED_MAX, Seat};
 use super::kernel::Kernel;
+use super::kind;
 use super::ports::{Ports, ReadTopic};
 use super::service::{Heard, Notice, Service};
 use super::sharing::JoinedBus;
@@ -21,26 +22,6 @@ use crate::net::{
 use std::any::Any;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-
-/// Kinds of events a host asks for, in the payload's bits 24 to 30; bit 31 belongs to the network.
-pub(super) mod kind {
-    /// A deadline of a service, or the end of a boot.
-    pub const TIMER: u32 = 1 << 24;
-    /// The processor has finished a piece of work.
-    pub const CPU: u32 = 2 << 24;
-    /// Something a host waited for has come; the low bits are its number.
-    pub const WAITING: u32 = 6 << 24;
-    /// A shared bus does something by itself; the low bits are its number.
-    pub const BUS: u32 = 7 << 24;
-    /// The low bits.
-    pub const INDEX: u32 = 0x00FF_FFFF;
-}
-
-/// Payloads from here on (and below the network's) belong to whoever directs the run.
-pub const DIRECTOR_EVENT: u32 = 64 << 24;
-
-/// Payload of the events at which a host's processor is done with something.
-pub const PROCESSOR_EVENT: u32 = kind::CPU;
 
 /// Who tells a notice that is no service in a slot.
 const OUTSIDE: usize = usize::MAX;
@@ -333,7 +314,7 @@ impl World {
             return None;
         }
         let h = event.target.0 as usize;
-        match event.payload & 0xFF00_0000 {
+        match event.payload & !kind::INDEX {
             kind::TIMER => self.on_timer(h, sched),
             kind::CPU => self.on_cpu(h, sched),
             kind::WAITING => self.on_waiting(h, event.payload & kind::INDEX, sched),

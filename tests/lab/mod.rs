@@ -132,7 +132,7 @@ pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
     let mut seen = Vec::new();
     let mut keep = |line: &TraceLine<'_>| {
         let event = line.dispatched.event;
-        let (kind, _) = explore::kind_of(event.payload);
+        let (kind, _) = winstorm::sim::kind::kind_of(event.payload);
         if kinds.contains(&kind) {
             seen.push(Seen { at: event.time.as_secs_f64(), on: line.target.to_string(), kind });
         }

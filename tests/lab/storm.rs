@@ -12,7 +12,7 @@ use winstorm::net::{
 use winstorm::sim::cpu::CpuConfig;
 use winstorm::sim::disk::DiskParams;
 use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::{DIRECTOR_EVENT, HardwareSpec, HostId, HostSpec, World};
+use winstorm::sim::{HardwareSpec, HostId, HostSpec, World, kind};
 use winstorm::wins::world::WinsNews;
 use winstorm::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
@@ -155,7 +155,7 @@ impl Rig {
             self.next += 1;
         }
         let at = kernel.now() + PAUSE;
-        kernel.schedule(at, winstorm::base::ActorId(CLIENTS.0), DIRECTOR_EVENT);
+        kernel.schedule(at, winstorm::base::ActorId(CLIENTS.0), kind::BOOT);
     }
 
     /// The server.
@@ -222,7 +222,7 @@ impl Storm {
         (self.rig.what, self.rig.next, self.rig.end) = (what, from, to);
         let answered = self.rig.answered + u64::from(to - from);
         let now = self.now();
-        self.kernel.schedule(now, winstorm::base::ActorId(CLIENTS.0), DIRECTOR_EVENT);
+        self.kernel.schedule(now, winstorm::base::ActorId(CLIENTS.0), kind::BOOT);
         let deadline = now + SimDuration::from_hours(1);
         while self.rig.answered < answered {
             let now = self.now();

@@ -420,3 +420,19 @@ fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
     expectation(&result, "one", Verdict::Pass);
     expectation(&result, "two", Verdict::Fail);
 }
+
+#[test]
+fn what_must_never_be_so_during_a_fault_is_broken_by_one_of_its_times() {
+    // The first outage takes the group away; at the second one it is on the other node already.
+    let never = |length: &str| {
+        let result = run_with(&format!(
+            "[[fault]]\nlabel = \"outage\"\nat = \"00:10\"\nevery = \"15min\"\nlasts = \"3min\"\n\
+             power_cut = \"node-1\"\n\
+             [[expect]]\nnever = \"away\"\nfrom = \"outage\"\nuntil = \"heal of outage\"\n\
+             downtime = {{ group = \"stock\", at_least = \"{length}\" }}\n"
+        ));
+        assert_eq!(result.faults.len(), 2);
+        result.expectations[0].verdict
+    };
+    assert_eq!([never("1s"), never("170s")], [Verdict::Fail, Verdict::Pass]);
+}

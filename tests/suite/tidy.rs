@@ -387,6 +387,20 @@ fn banned_words_stay_where_they_are_allowed() {
 }
 
 #[test]
+fn what_measures_never_looks_into_the_world() {
+    let mut measuring = 0;
+    for path in files(&["src"], &[".rs"]) {
+        let text: String = read(&path).lines().map(|line| code(line) + "\n").collect();
+        if ["measures! {", "impl Watcher for", ".count(&"].iter().any(|sign| text.contains(sign)) {
+            measuring += 1;
+            let looks = ["World", "View", "Stage"].into_iter().find(|word| has_word(&text, word));
+            assert_eq!(looks, None, "{}: let a witness tell it", shown(&path, ""));
+        }
+    }
+    assert!(measuring >= 10, "only {measuring} files that measure were seen");
+}
+
+#[test]
 fn nothing_is_left_unfinished() {
     let mut complaints = Vec::new();
     for path in files(&["src", "benches"], &[".rs"]) {

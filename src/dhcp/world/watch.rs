@@ -40,7 +40,7 @@ impl News for DoesNotStart {}
 pub(super) fn begin(_: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     Some(Box::new(DhcpMeasures {
         waiting: BTreeMap::new(),
-        times: Distribution::of_durations(),
+        times: Distribution::default(),
         counts: BTreeMap::new(),
         alone: BTreeSet::new(),
         served: BTreeSet::new(),

@@ -41,7 +41,7 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     Some(Box::new(ClientMeasures {
         plan: plan.clone(),
         booted: vec![None; plan.hosts.len()],
-        register_time: Distribution::of_durations(),
+        register_time: Distribution::default(),
         counts: Counts::of(MEASURES, Definition::is_counter),
     }))
 }

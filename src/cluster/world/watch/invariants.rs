@@ -9,44 +9,24 @@
 //! long nothing but the reservations of its disks keeps it from what it owned, which `one-writer` judges.
 //! What it still runs after that time is a breach.
 
-use super::look::{Look, Outside, learns};
-use super::oracles::{Oracles, Scene};
+use super::look::{Breach, Look, Scene, learns};
+use super::oracles::Oracles;
+use super::words::overwrites;
 use crate::base::SimTime;
-use crate::cluster::world::ClusterSite;
 use crate::cluster::world::measures::rule;
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::plan::ClusterPlan;
 use crate::cluster::{
     ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, Observation, ResourceId,
 };
+use crate::sim::What;
 use crate::sim::shared::Violation;
-use crate::sim::{Happening, What, World};
 use std::collections::BTreeMap;
 
 /// Breaches kept; one tells as much as thousands.
 const BREACHES_MAX: usize = 1000;
 /// Global updates whose digests are kept: far more than ever are under way at once.
 const UPDATES_MAX: usize = 4096;
-
-/// An invariant was broken.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Breach {
-    /// When.
-    pub at: SimTime,
-    /// Its name.
-    pub name: &'static str,
-    /// The article that documents it for this version.
-    pub quirk: Option<&'static str>,
-    /// Who, and what.
-    pub detail: String,
-}
-
-impl Breach {
-    /// What was broken when, and by whom.
-    pub fn text(&self) -> String {
-        format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
-    }
-}
 
 /// The invariants of one cluster.
 #[derive(Debug, Default)]
@@ -84,45 +64,40 @@ pub(super) struct Invariants {
     /// Somebody has challenged for the quorum or defended it since all nodes were in one membership: what
     /// unsafe arbitration does can come only after that.
     disputed: bool,
+    watchers: BTreeMap<(ResourceId, u32), NodeSet>,
     oracles: Oracles,
 }
 
 impl Invariants {
     /// Takes one happening of a node of this cluster.
-    pub fn happened(
+    pub fn take(
         &mut self,
-        happening: &Happening,
+        at: SimTime,
+        what: What,
         node: NodeId,
-        (plan, names): (&ClusterPlan, &[String]),
-        site: &ClusterSite,
-        world: &World,
+        plan: &ClusterPlan,
+        look: &dyn Look,
     ) {
-        let look = Outside { plan, names, site, world };
-        self.take(happening.at, happening.what, node, plan, &look);
-    }
-
-    fn take(&mut self, at: SimTime, what: What, node: NodeId, plan: &ClusterPlan, look: &dyn Look) {
-        let profile = &plan.config.profile;
-        let known = self.breaches.len();
-        self.given_up_in_time(at, plan, look);
-        self.oracles.look(at, look, &mut self.breaches);
+        let scene = &mut Scene { at, node, plan, look, found: Vec::new() };
+        let profile = scene.profile();
+        self.given_up_in_time(scene);
+        self.oracles.overdue(scene);
         match (what, what.news()) {
             (_, Some(&ClusterNews::ResourceRuns { resource, runs: true })) => {
-                self.one_owner(at, node, resource, plan, look);
-                self.oracles.runs(at, node, resource, look, &mut self.breaches);
+                self.one_owner(scene, resource);
+                self.oracles.runs(scene, resource);
             }
-            (What::Violated(violation), _) => {
+            (What::Violated(Violation::TwoWriters { disk, nodes }), _) => {
                 // Two that have mounted one disk go on writing after they are members of one another again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
-                let Violation::TwoWriters { disk, nodes } = violation;
                 let [last, writer] = nodes.map(|node| look.node(NodeId(node.0 + 1)));
-                let detail = format!(
-                    "{writer} writes on disk {:08X}, which {last} has mounted since",
-                    disk.0
+                scene.broken(
+                    rule::ONE_WRITER,
+                    quirk,
+                    format!("{writer} {}", overwrites(disk, last)),
                 );
-                self.breach(at, rule::ONE_WRITER, quirk, detail);
             }
-            (_, Some(&ClusterNews::Down(why))) => self.down(at, node, why, look),
+            (_, Some(&ClusterNews::Down(why))) => self.down(scene, why),
             (What::BusReset { is_fault, .. }, _) => {
                 let by = (!is_fault).then_some(node);
                 self.unaware_until.insert(by, at + profile.reservation_renewal);
@@ -130,30 +105,17 @@ impl Invariants {
             }
             (What::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
             (_, Some(&ClusterNews::Key { key, event, digest })) => {
-                let what = (key, event, digest);
-                self.oracles.key(at, node, what, (profile, look), &mut self.breaches);
+                self.oracles.key(scene, key, event, digest);
             }
             (_, Some(&ClusterNews::Observed(observation))) => {
-                self.observed(at, node, observation, plan, look);
-                let members = self.members.get(&node).copied().unwrap_or_default();
-                let dispute = self.dispute(profile);
-                let scene = Scene { at, node, members, profile, dispute, look };
-                self.oracles.observed(&scene, observation, &mut self.breaches);
+                self.observed(scene, observation);
+                self.oracles.observed(scene, observation);
             }
             _ => {}
         }
-        self.gone_on_without(at, plan, look);
-        self.breaches.truncate(BREACHES_MAX.max(known));
-    }
-
-    fn breach(
-        &mut self,
-        at: SimTime,
-        name: &'static str,
-        quirk: Option<&'static str>,
-        detail: String,
-    ) {
-        self.breaches.push(Breach { at, name, quirk, detail });
+        self.gone_on_without(scene);
+        self.breaches.append(&mut scene.found);
+        self.breaches.truncate(BREACHES_MAX);
     }
 
     /// The article that explains a breach by unsafe arbitration, if the version has it, and there was one.
@@ -169,10 +131,10 @@ impl Invariants {
             self.in_cluster != all || !all.iter().all(|node| self.members.get(&node) == Some(&all));
     }
 
-    fn down(&mut self, at: SimTime, node: NodeId, why: Option<HaltReason>, look: &dyn Look) {
+    fn down(&mut self, scene: &mut Scene, why: Option<HaltReason>) {
+        let node = scene.node;
         if why == Some(HaltReason::UpdateFailed) {
-            let detail = format!("{} cannot apply an update that others have", look.node(node));
-            self.breach(at, rule::UPDATE_ORDER, None, detail);
+            scene.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
         }
         self.last_applied.remove(&node);
         self.replayed.remove(&node);
@@ -180,17 +142,12 @@ impl Invariants {
         self.in_cluster.remove(node);
         self.resets.remove(&node);
         self.reused.retain(|(_, of, _)| *of != node);
+        self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
         self.oracles.down(node);
     }
 
-    fn one_owner(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        resource: ResourceId,
-        plan: &ClusterPlan,
-        look: &dyn Look,
-    ) {
+    fn one_owner(&mut self, scene: &mut Scene, resource: ResourceId) {
+        let Scene { at, node, plan, look, .. } = *scene;
         let Some((group, mine)) = look.running(node, resource) else { return };
         if !look.is_up(node, at) {
             return;
@@ -213,14 +170,31 @@ impl Invariants {
                 continue;
             }
             let its = look.running(other, r).map_or(String::new(), |(_, name)| name);
-            let detail =
-                format!("{} starts {mine} while {} runs {its}", look.node(node), look.node(other));
-            return self.breach(at, rule::ONE_OWNER, self.dispute(&plan.config.profile), detail);
+            let deed = format!("starts {mine} while {} runs {its}", look.node(other));
+            return scene.blame(rule::ONE_OWNER, self.dispute(&plan.config.profile), &deed);
+        }
+    }
+
+    fn one_watcher(&mut self, scene: &mut Scene, of: (ResourceId, u32), watched: bool) {
+        let Scene { at, node, look, .. } = *scene;
+        let nodes = self.watchers.entry(of).or_default();
+        nodes.remove(node);
+        if !watched {
+            return;
+        }
+        let members = self.members.get(&node).copied().unwrap_or_default();
+        let other = nodes.iter().find(|&other| members.contains(other) && look.is_up(other, at));
+        nodes.insert(node);
+        if let Some(other) = other.filter(|_| look.is_up(node, at)) {
+            let (a, b, resource) = (look.node(other), look.node(node), look.resource(node, of.0));
+            let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
+            scene.broken(rule::ONE_WATCHER, self.dispute(scene.profile()), detail);
         }
     }
 
     /// Looks at nodes whose time to give up a group is over.
-    fn given_up_in_time(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn Look) {
+    fn given_up_in_time(&mut self, scene: &mut Scene) {
+        let Scene { at, plan, look, .. } = *scene;
         let due = self.to_give_up.partition_point(|(until, ..)| *until < at);
         for (until, group, owner, other) in self.to_give_up.drain(..due).collect::<Vec<_>>() {
             let runs = |node| look.runs_of(node, group);
@@ -230,51 +204,38 @@ impl Invariants {
                 self.to_give_up.push((at + learns(&plan.config.profile), group, owner, other));
             } else {
                 let name = look.running(other, r).map_or(String::new(), |(_, name)| name);
-                let detail = format!(
-                    "{} still runs {name}, which {} owns",
-                    look.node(other),
-                    look.node(owner)
-                );
-                self.breach(until, rule::ONE_OWNER, self.dispute(&plan.config.profile), detail);
+                let [other, owner] = [other, owner].map(|node| look.node(node));
+                let detail = format!("{other} still runs {name}, which {owner} owns");
+                let quirk = self.dispute(&plan.config.profile);
+                scene.found.push(Breach { at: until, name: rule::ONE_OWNER, quirk, detail });
             }
         }
     }
 
     /// Nodes that gave a confirmed number to another change, and are members still when they must know.
-    fn gone_on_without(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn Look) {
-        let due = |(from, ..): &(SimTime, NodeId, u64)| *from <= at;
-        if !self.reused.iter().any(due) {
-            return;
-        }
-        let (now, later): (Vec<_>, Vec<_>) = self.reused.drain(..).partition(due);
-        self.reused = later;
-        for (_, node, sequence) in now {
+    fn gone_on_without(&mut self, scene: &mut Scene) {
+        let Scene { at, plan, look, .. } = *scene;
+        let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();
+        for (_, node, sequence) in due {
             if !look.is_up(node, at) {
                 self.reused.push((at + learns(&plan.config.profile), node, sequence));
                 continue;
             }
-            let detail = format!(
-                "{} goes on without update {sequence}, which was confirmed",
-                look.node(node)
-            );
+            let who = look.node(node);
+            let said = format!("{who} goes on without update {sequence}, which was confirmed");
             let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
             let quirk = unlogged.or(self.dispute(&plan.config.profile));
-            self.breach(at, rule::NOTHING_COMMITTED_LOST, quirk, detail);
+            scene.broken(rule::NOTHING_COMMITTED_LOST, quirk, said);
         }
     }
 
-    fn observed(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        observation: Observation,
-        plan: &ClusterPlan,
-        look: &dyn Look,
-    ) {
+    fn observed(&mut self, scene: &mut Scene, observation: Observation) {
+        let Scene { at, node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
         match observation {
-            Observation::Applied { sequence, digest } => {
-                self.applied(at, node, (sequence, digest), plan, look);
+            Observation::Applied { sequence, digest } => self.applied(scene, sequence, digest),
+            Observation::CheckpointWatched { resource, number, watched } => {
+                self.one_watcher(scene, (resource, number), watched);
             }
             Observation::Members(members) => {
                 self.members.insert(node, members);
@@ -298,7 +259,7 @@ impl Invariants {
             }
             Observation::Formed => {
                 self.in_cluster.insert(node);
-                self.formed(at, node, plan, look);
+                self.formed(scene);
                 self.settle(plan);
             }
             Observation::Joined => {
@@ -329,16 +290,13 @@ impl Invariants {
                     let other = others.find(|&other| look.is_up(other, at));
                     self.holders.insert(node);
                     if let Some(other) = other {
-                        let detail = format!(
-                            "{} takes the quorum disk while {} holds it",
-                            look.node(node),
-                            look.node(other)
-                        );
+                        let deed =
+                            format!("takes the quorum disk while {} holds it", look.node(other));
                         // A node of NT 4.0 that starts does not wait for a defender.
                         let boots =
                             !self.in_cluster.contains(node) && profile.booting_node_takes_quorum;
                         let quirk = boots.then_some("Q248663").or(self.dispute(profile));
-                        self.breach(at, rule::ONE_HOLDER, quirk, detail);
+                        scene.blame(rule::ONE_HOLDER, quirk, &deed);
                     }
                 }
             }
@@ -346,19 +304,12 @@ impl Invariants {
         }
     }
 
-    fn applied(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        (sequence, digest): (u64, u64),
-        plan: &ClusterPlan,
-        look: &dyn Look,
-    ) {
+    fn applied(&mut self, scene: &mut Scene, sequence: u64, digest: u64) {
+        let Scene { at, node, plan, look, .. } = *scene;
         let last = self.last_applied.insert(node, sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
-            let detail =
-                format!("{} applied update {sequence} after update {last}", look.node(node));
-            self.breach(at, rule::UPDATE_ORDER, None, detail);
+            let deed = format!("applied update {sequence} after update {last}");
+            scene.blame(rule::UPDATE_ORDER, None, &deed);
         }
         // A number that nobody who is left has applied is given out again; and what a node applies that
         // cannot know yet that it is no member any more, nobody else will.
@@ -378,11 +329,8 @@ impl Invariants {
         }
         let first = *self.updates.entry(sequence).or_insert(digest);
         if first != digest && look.is_up(node, at) {
-            let detail = format!(
-                "{} applied another change as update {sequence} than the others",
-                look.node(node)
-            );
-            self.breach(at, rule::UPDATE_ORDER, self.dispute(&plan.config.profile), detail);
+            let deed = format!("applied another change as update {sequence} than the others");
+            scene.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &deed);
         }
         while self.updates.len() > UPDATES_MAX {
             self.updates.pop_first();
@@ -391,7 +339,8 @@ impl Invariants {
     }
 
     /// A node has formed a cluster: what was confirmed is in what it begins with.
-    fn formed(&mut self, at: SimTime, node: NodeId, plan: &ClusterPlan, look: &dyn Look) {
+    fn formed(&mut self, scene: &mut Scene) {
+        let Scene { node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
         // Nobody wrote a log.
         let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
@@ -399,13 +348,12 @@ impl Invariants {
         let Some(has) = look.sequence(node) else { return };
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         if newest > has {
-            let detail = format!(
-                "{} forms the cluster with its database as of update {has}, but update {newest} was confirmed",
-                look.node(node)
+            let deed = format!(
+                "forms the cluster with its database as of update {has}, but update {newest} was confirmed"
             );
             let rebuilt = profile.bad_log == crate::cluster::BadLog::Rebuild;
             let quirk = unlogged.or(rebuilt.then_some("Q217147"));
-            self.breach(at, rule::NOTHING_COMMITTED_LOST, quirk, detail);
+            scene.blame(rule::NOTHING_COMMITTED_LOST, quirk, &deed);
         } else if let Some((from, changes)) = self.replayed.remove(&node) {
             let is_lost = |(sequence, digest): &(&u64, &u64)| changes.get(sequence) != Some(digest);
             let lost = self.committed.range(from + 1..).find(is_lost);
@@ -414,13 +362,12 @@ impl Invariants {
                     true => ": its log has another change under that number",
                     false => "",
                 };
-                let node = look.node(node);
-                let detail = format!(
-                    "{node} forms the cluster without update {sequence}, which was confirmed{instead}"
+                let deed = format!(
+                    "forms the cluster without update {sequence}, which was confirmed{instead}"
                 );
                 // What does not fit into a full log is dropped (Q225081).
                 let dropped = profile.full_log_drops_change.then_some("Q225081");
-                self.breach(at, rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), detail);
+                scene.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &deed);
             }
         }
         // Whoever forms counts on from what it has.
@@ -429,17 +376,10 @@ impl Invariants {
     }
 
     /// Looks at what is left when the run ends.
-    pub fn end(
-        &mut self,
-        at: SimTime,
-        (plan, names): (&ClusterPlan, &[String]),
-        site: &ClusterSite,
-        world: &World,
-    ) {
-        let look = Outside { plan, names, site, world };
+    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn Look) {
         let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
-            Oracles::end(at, holder, &look, &mut self.breaches);
+            Oracles::end(at, holder, look, &mut self.breaches);
         }
     }
 }

@@ -59,6 +59,15 @@ impl Look for Fake {
     fn listed(&self, _: NodeId) -> Vec<Listed> {
         self.listed.clone()
     }
+    fn node(&self, node: NodeId) -> &str {
+        ["node 1", "node 2", "node 3"][usize::from(node.0) - 1]
+    }
+    fn resource(&self, _: NodeId, resource: ResourceId) -> String {
+        format!("resource {}", resource.0)
+    }
+    fn key(&self, _: NodeId, key: u64) -> String {
+        format!("key {key:016x}")
+    }
     fn files(&self) -> Option<Vec<String>> {
         Some(self.files.clone())
     }

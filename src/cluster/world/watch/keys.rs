@@ -11,17 +11,17 @@
 //! What is set back by hand, or is in the restored content all the same, is not lost; neither is what was
 //! edited while the key was on no list. Of a value that was written many times each lost write counts.
 
+use super::look::{Look, Outside};
 use crate::base::SimTime;
-use crate::cluster::world::ClusterSite;
 use crate::cluster::world::measures::OfCluster;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
 use crate::cluster::{ClusterConfig, Database, NodeId, Observation, ResourceId, SaveCause};
 use crate::registry::{Key, KeyPath};
-use crate::sim::{What, World};
+use crate::sim::What;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::key_parts::{Content, Part, Place, content_at, differences, shown};
-use crate::cluster::world::now::{name_of, owner_of, service};
+use crate::cluster::world::now::{name_of, owner_of};
 
 /// Unsaved changes of one key on one node that are remembered one by one. Of more, the last two writes of a
 /// value become one entry that counts both.
@@ -80,10 +80,8 @@ pub struct Loss {
 }
 
 /// The checkpointed keys of one cluster.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Keys {
-    /// Names of the nodes, by number less one.
-    nodes: Vec<String>,
     listed: BTreeMap<Id, KeyPath>,
     /// The last update of the database whose lists these are.
     sequence: u64,
@@ -101,102 +99,65 @@ pub(super) struct Keys {
     pub losses: Vec<Loss>,
     /// What each restored checkpoint has lost, until that is told.
     pub untold: Vec<OfCluster>,
+    /// Lines for the timeline, until they are told.
+    pub notes: Vec<String>,
 }
 
 impl Keys {
-    /// Those of a cluster as it is set up; `nodes` are the names of its nodes.
-    pub fn new(config: &ClusterConfig, nodes: Vec<String>) -> Keys {
-        let all = Database::initial(config).all_checkpoints();
-        Keys {
-            nodes,
-            listed: all.into_iter().map(|(resource, n, key)| ((resource, n), key)).collect(),
-            sequence: 0,
-            copies: BTreeMap::new(),
-            watched: BTreeSet::new(),
-            read: BTreeMap::new(),
-            saving: BTreeMap::new(),
-            saved: BTreeMap::new(),
-            saves: BTreeMap::new(),
-            touched: BTreeSet::new(),
-            losses: Vec::new(),
-            untold: Vec::new(),
-        }
+    /// Those of a cluster as it is set up.
+    pub fn new(config: &ClusterConfig) -> Keys {
+        Keys { listed: listed(&Database::initial(config)), ..Keys::default() }
     }
 
-    /// Takes a happening of a node; adds what a reader of the timeline wants to see of it.
-    pub fn happened(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        what: What,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
+    /// Takes a happening of a node.
+    pub fn happened(&mut self, node: NodeId, what: What, now: &Outside) {
         match (what, what.news()) {
-            (What::Up, _) => self.read_anew(node, &KeyPath::root(), (site, world)),
+            (What::Up, _) => self.read_anew(node, &KeyPath::root(), now),
             (What::Down(_), _) | (_, Some(&ClusterNews::Down(_))) => {
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
             (What::Registry, _) => drop(self.touched.insert(node)),
-            (_, Some(&ClusterNews::Key { key, event, .. })) => {
-                self.key(at, node, (key, event), (site, world), notes);
-            }
-            (_, Some(&ClusterNews::Observed(observation))) => {
-                self.observed(at, node, observation, (site, world), notes);
-            }
+            (_, Some(&ClusterNews::Key { key, event, .. })) => self.key(node, key, event, now),
+            (_, Some(&ClusterNews::Observed(observation))) => self.observed(node, observation, now),
             _ => {}
         }
     }
 
-    fn key(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        (number, event): (u64, KeyEvent),
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
+    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &Outside) {
         if event == KeyEvent::Saved {
             // Also of a key that is on no list yet: a new checkpoint is read before it is listed.
-            self.read.insert((node, number), at);
+            self.read.insert((node, number), now.at);
         }
         let mut listed = self.listed.iter().filter(|(_, key)| key_number(key) == number);
         let Some((&id, key)) = listed.next() else { return };
         let key = key.clone();
         match event {
             KeyEvent::Saved => {
-                let host = site.host(node);
-                if host.is_none_or(|host| service(host, world).is_none()) {
+                if now.service(node).is_none() {
                     // By the administrator who has set the cluster up.
-                    self.saved.insert(id, at);
-                    self.saved.extend(listed.map(|(&id, _)| (id, at)));
+                    self.saved.insert(id, now.at);
+                    self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
                 }
             }
             KeyEvent::NotSaved => {
-                let there = content(node, &key, (site, world)).is_some();
+                let there = content(node, &key, now).is_some();
                 let why = match there {
                     true => "the cluster service has no right to it",
                     false => "it is not there",
                 };
-                notes.push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
+                self.notes
+                    .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
             }
-            KeyEvent::Restored | KeyEvent::Spoilt => self.read_anew(node, &key, (site, world)),
+            KeyEvent::Restored | KeyEvent::Spoilt => self.read_anew(node, &key, now),
             KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched | KeyEvent::Unwatched => {
             }
         }
     }
 
-    fn observed(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        observation: Observation,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
+    fn observed(&mut self, node: NodeId, observation: Observation, now: &Outside) {
         match observation {
-            Observation::Reloaded => self.reloaded(node, (site, world)),
+            Observation::Reloaded => self.reloaded(node, now),
             Observation::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
                 match watched {
@@ -207,22 +168,23 @@ impl Keys {
             Observation::CheckpointSaving { resource, number, cause, .. } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id) else { return };
-                let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(at);
+                let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
                 self.saving.insert((node, id), (read, cause));
             }
             Observation::CheckpointSaved { resource, number, .. } => {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
-                let name = name_of(resource, site, world);
-                notes.extend(self.saved(node, id, (read, cause), &name));
-                self.goes_on(at, node, id, false, notes);
+                let name = name_of(resource, now.site, now.world);
+                let note = self.saved(node, id, (read, cause), &name);
+                self.notes.extend(note);
+                self.goes_on(node, id, false, now);
             }
             Observation::CheckpointRestored { resource, number, digest } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id).cloned() else { return };
-                let name = name_of(resource, site, world);
+                let name = name_of(resource, now.site, now.world);
                 let before = self.not_shown(id);
-                notes.push(match (digest, self.saved.get(&id)) {
+                self.notes.push(match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
                         "cannot restore {key} for {name} (event 1024): the key stays as it is here"
                     ),
@@ -232,7 +194,7 @@ impl Keys {
                     ),
                 });
                 if digest.is_some() {
-                    self.goes_on(at, node, id, true, notes);
+                    self.goes_on(node, id, true, now);
                 }
             }
             _ => {}
@@ -240,28 +202,26 @@ impl Keys {
     }
 
     /// The lists of the database may be others: what was edited while a key was on none is nobody's loss.
-    fn reloaded(&mut self, node: NodeId, (site, world): (&ClusterSite, &World)) {
-        let Some(service) = site.host(node).and_then(|host| service(host, world)) else { return };
+    fn reloaded(&mut self, node: NodeId, now: &Outside) {
+        let Some(service) = now.service(node) else { return };
         let database = service.database();
         if self.sequence == database.sequence && self.sequence != 0 {
             return;
         }
         self.sequence = database.sequence;
-        let all = database.all_checkpoints().into_iter();
-        let listed: BTreeMap<Id, KeyPath> = all.map(|(r, n, key)| ((r, n), key)).collect();
+        let listed = listed(database);
         let stays = |id: &Id| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
         self.saved.retain(|id, _| stays(id));
         self.saves.retain(|id, _| stays(id));
         self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
         self.copies.retain(|(_, key), _| listed.values().any(|listed| listed == key));
         self.listed = listed;
-        for number in 1..=self.nodes.len() as u8 {
-            let node = NodeId(number);
+        for node in now.plan.config.node_ids() {
             for key in self.keys() {
-                let now = || content(node, &key, (site, world)).cloned();
+                let has = || content(node, &key, now).cloned();
                 self.copies
                     .entry((node, key.clone()))
-                    .or_insert_with(|| Copy { content: now(), changes: Vec::new() });
+                    .or_insert_with(|| Copy { content: has(), changes: Vec::new() });
             }
         }
     }
@@ -272,39 +232,40 @@ impl Keys {
     }
 
     /// Takes what a node has at and below a key, or around it, for what it begins with: nobody edited it.
-    fn read_anew(&mut self, node: NodeId, at: &KeyPath, (site, world): (&ClusterSite, &World)) {
+    fn read_anew(&mut self, node: NodeId, at: &KeyPath, now: &Outside) {
         for key in self.keys() {
             if key.is_within(at) || at.is_within(&key) {
-                let now = content(node, &key, (site, world)).cloned();
-                self.copies.entry((node, key)).or_default().content = now;
+                let has = content(node, &key, now).cloned();
+                self.copies.entry((node, key)).or_default().content = has;
             }
         }
     }
 
     /// The moment is over: looks at what was changed in registries.
-    pub fn look(&mut self, at: SimTime, (site, world): (&ClusterSite, &World)) {
+    pub fn look(&mut self, now: &Outside) {
         for node in std::mem::take(&mut self.touched) {
             for key in self.keys() {
-                let now = content(node, &key, (site, world));
+                let has = content(node, &key, now);
                 let copy = self.copies.entry((node, key.clone())).or_default();
-                if copy.content.as_ref() == now {
+                if copy.content.as_ref() == has {
                     continue;
                 }
                 let is_owned = |id: &Id| {
-                    self.watched.contains(&(node, *id)) || owner_of(id.0, site, world) == Some(node)
+                    self.watched.contains(&(node, *id))
+                        || owner_of(id.0, now.site, now.world) == Some(node)
                 };
                 let ids =
                     self.listed.iter().filter(|(_, listed)| **listed == key).map(|(id, _)| *id);
                 let owned: Vec<Id> = ids.filter(is_owned).collect();
                 let mut found = Vec::new();
-                differences(copy.content.as_ref(), now, &KeyPath::root(), &mut found);
+                differences(copy.content.as_ref(), has, &KeyPath::root(), &mut found);
                 let mut found = found.into_iter().peekable();
                 while let Some((place, after)) = found.next() {
                     let filled =
                         found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
-                    copy.changed(at, place, after, &owned, filled);
+                    copy.changed(now.at, place, after, &owned, filled);
                 }
-                copy.content = now.cloned();
+                copy.content = has.cloned();
             }
         }
     }
@@ -351,14 +312,7 @@ impl Keys {
     /// A node goes on with the content it has of a checkpointed key: it was restored there, or the node has
     /// saved its own. What others had changed for this checkpoint before they gave it up is gone if it is not
     /// in it; after a restore, so is what was changed there.
-    fn goes_on(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        id: Id,
-        restored: bool,
-        notes: &mut Vec<String>,
-    ) {
+    fn goes_on(&mut self, node: NodeId, id: Id, restored: bool, now: &Outside) {
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
         let content = copy.content.take();
@@ -373,18 +327,17 @@ impl Keys {
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
-            let node = self.nodes.get(usize::from(on.0) - 1).cloned().unwrap_or_default();
             for (place, line) in parts {
                 let is = content_at(content.as_ref(), &place);
                 let kept = line.iter().rposition(|change| change.after == is);
                 let lost = &line[kept.map_or(0, |kept| kept + 1)..];
                 let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
                 self.losses.push(Loss {
-                    at,
+                    at: now.at,
                     resource: id.0,
                     count: lost.iter().map(|change| change.count).sum(),
                     changed: (first.from, last.at),
-                    node: node.clone(),
+                    node: now.node(*on).into(),
                     key: key.clone(),
                     place,
                     was: last.after.clone(),
@@ -397,7 +350,7 @@ impl Keys {
             copy.content = content;
         }
         let new = &self.losses[known..];
-        notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
+        self.notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
             let changes = new.iter().map(|loss| loss.count).sum();
@@ -406,9 +359,9 @@ impl Keys {
     }
 
     /// The run is over: what nodes that gave a checkpoint up had changed since another took it.
-    pub fn end(&mut self, at: SimTime) {
+    pub fn end(&mut self, now: &Outside) {
         for (node, id) in self.watched.clone() {
-            self.goes_on(at, node, id, false, &mut Vec::new());
+            self.goes_on(node, id, false, now);
         }
     }
 }
@@ -501,10 +454,11 @@ impl Loss {
 }
 
 /// A key in a node's registry now.
-fn content<'a>(
-    node: NodeId,
-    key: &KeyPath,
-    (site, world): (&ClusterSite, &'a World),
-) -> Option<&'a Key> {
-    world.host(site.host(node)?).system()?.registry().key(key)
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a Key> {
+    now.registry(node)?.key(key)
+}
+
+fn listed(database: &Database) -> BTreeMap<Id, KeyPath> {
+    let all = database.all_checkpoints().into_iter();
+    all.map(|(resource, number, key)| ((resource, number), key)).collect()
 }

@@ -6,8 +6,8 @@ use crate::cluster::world::news::key_number;
 use crate::cluster::world::now::name_of;
 use crate::cluster::world::plan::ClusterPlan;
 use crate::cluster::world::{ClusterSite, ClusteredHost};
-use crate::cluster::{ClusterProfile, GroupId, NodeId, ResourceId};
-use crate::registry::KeyPath;
+use crate::cluster::{ClusterNode, ClusterProfile, GroupId, NodeId, ResourceId};
+use crate::registry::{KeyPath, Registry};
 use crate::sim::{Host, Life, World};
 
 /// A registry checkpoint as the cluster database of a node lists it.
@@ -44,21 +44,61 @@ pub(super) trait Look {
     /// The checkpoint files on the quorum disk; `None` if the quorum is no disk.
     fn files(&self) -> Option<Vec<String>>;
     /// What people call a node.
-    fn node(&self, node: NodeId) -> String {
-        format!("node {}", node.0)
-    }
+    fn node(&self, node: NodeId) -> &str;
     /// What people call a resource, as a node's database has it.
-    fn resource(&self, _: NodeId, resource: ResourceId) -> String {
-        format!("resource {}", resource.0)
-    }
+    fn resource(&self, node: NodeId, resource: ResourceId) -> String;
     /// The path of a checkpointed key.
-    fn key(&self, _: NodeId, key: u64) -> String {
-        format!("key {key:016x}")
+    fn key(&self, node: NodeId, key: u64) -> String;
+}
+
+/// An invariant was broken.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Breach {
+    /// When.
+    pub at: SimTime,
+    /// Its name.
+    pub name: &'static str,
+    /// The article that documents it for this version.
+    pub quirk: Option<&'static str>,
+    /// Who, and what.
+    pub detail: String,
+}
+
+impl Breach {
+    /// What was broken when, and by whom.
+    pub fn text(&self) -> String {
+        format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
     }
 }
 
-/// The world as it is now.
+/// Where and when something is told, what it can be held against, and what it has broken.
+pub(super) struct Scene<'a> {
+    pub at: SimTime,
+    pub node: NodeId,
+    pub plan: &'a ClusterPlan,
+    pub look: &'a dyn Look,
+    pub found: Vec<Breach>,
+}
+
+impl<'a> Scene<'a> {
+    pub fn profile(&self) -> &'a ClusterProfile {
+        &self.plan.config.profile
+    }
+
+    /// A rule is broken now; `quirk` is the article that explains it.
+    pub fn broken(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
+        self.found.push(Breach { at: self.at, name, quirk, detail });
+    }
+
+    /// The node breaks it by this deed.
+    pub fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, deed: &str) {
+        self.broken(name, quirk, format!("{} {deed}", self.look.node(self.node)));
+    }
+}
+
+/// A cluster in the world as it is now.
 pub(super) struct Outside<'a> {
+    pub at: SimTime,
     pub plan: &'a ClusterPlan,
     /// The names of its nodes, by number less one.
     pub names: &'a [String],
@@ -69,6 +109,14 @@ pub(super) struct Outside<'a> {
 impl Outside<'_> {
     fn host(&self, node: NodeId) -> Option<&Host> {
         self.site.host(node).map(|host| self.world.host(host))
+    }
+
+    pub fn service(&self, node: NodeId) -> Option<&ClusterNode> {
+        self.host(node)?.cluster()?.service()
+    }
+
+    pub fn registry(&self, node: NodeId) -> Option<&Registry> {
+        Some(self.host(node)?.system()?.registry())
     }
 }
 
@@ -93,27 +141,24 @@ impl Look for Outside<'_> {
     }
 
     fn sequence(&self, node: NodeId) -> Option<u64> {
-        let service = self.host(node).and_then(|host| host.cluster()?.service());
+        let service = self.service(node);
         service.filter(|service| service.is_member()).map(|service| service.database().sequence)
     }
 
     fn holds_quorum(&self, node: NodeId) -> bool {
-        let service = self.host(node).and_then(|host| host.cluster()?.service());
+        let service = self.service(node);
         service.is_some_and(|service| service.is_member() && service.quorum_owner() == Some(node))
     }
 
     fn resources(&self, node: NodeId) -> Vec<ResourceId> {
-        let service = self.host(node).and_then(|host| host.cluster()?.service());
+        let service = self.service(node);
         let known = service.map(|service| service.database().resources(service.config()));
         known.into_iter().flatten().map(|(id, _)| id).collect()
     }
 
     fn listed(&self, node: NodeId) -> Vec<Listed> {
-        let Some(host) = self.host(node) else { return Vec::new() };
-        let Some(service) = host.cluster().and_then(|part| part.service()) else {
-            return Vec::new();
-        };
-        let digest = |key: &KeyPath| host.system().map_or(0, |s| s.registry().digest(key));
+        let Some(service) = self.service(node) else { return Vec::new() };
+        let digest = |key: &KeyPath| self.registry(node).map_or(0, |all| all.digest(key));
         let database = service.database();
         let all = database.all_checkpoints().into_iter();
         all.map(|(resource, number, key)| Listed {
@@ -132,20 +177,19 @@ impl Look for Outside<'_> {
         Some(names.into_iter().filter(|name| name.to_uppercase().ends_with(".CPT")).collect())
     }
 
-    fn node(&self, node: NodeId) -> String {
-        let name = self.names.get(usize::from(node.0).wrapping_sub(1));
-        name.map_or_else(|| format!("node {}", node.0), String::clone)
+    fn node(&self, node: NodeId) -> &str {
+        self.names.get(usize::from(node.0).wrapping_sub(1)).map_or("?", String::as_str)
     }
 
     fn resource(&self, node: NodeId, resource: ResourceId) -> String {
-        let service = self.host(node).and_then(|host| host.cluster()?.service());
+        let service = self.service(node);
         let config = service
             .and_then(|service| service.database().resource_config(resource, service.config()));
         config.map_or_else(|| name_of(resource, self.site, self.world), |c| c.name.to_string())
     }
 
     fn key(&self, node: NodeId, key: u64) -> String {
-        let service = self.host(node).and_then(|host| host.cluster()?.service());
+        let service = self.service(node);
         let all = service.map(|service| service.database().all_checkpoints()).unwrap_or_default();
         let found = all.into_iter().find(|(_, _, path)| key_number(path) == key);
         found.map_or_else(|| "a key".to_string(), |(_, _, path)| path.to_string())

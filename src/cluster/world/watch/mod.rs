@@ -12,16 +12,17 @@ mod words;
 use super::conditions::Expected as ExpectedQuirks;
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::plan::ClusterPlan;
-use invariants::{Breach, Invariants};
+use invariants::Invariants;
 use keys::Keys;
-use words::{gave_up, halted};
+use look::{Breach, Look, Outside};
+use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
 
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::world::ClusterWorld;
 use crate::cluster::world::measures::{OfCluster, nodes_of};
 use crate::cluster::world::now::{group_online, is_wanted, name_of, resource};
-use crate::cluster::world::{ClusterSite, ClusterWorld};
 use crate::cluster::{ClusterError, GroupId, NodeId, Observation, ResourceId, ResourceState};
 use crate::measure::{ExpectationResult, Expected, Verdict};
 use crate::scenario::{Audience, HostRef, Plan, Witness};
@@ -33,7 +34,7 @@ use std::sync::Arc;
 const ABSENCES_MAX: usize = 65_536;
 
 /// A group as watched.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 struct GroupWatch {
     name: String,
     online: bool,
@@ -62,12 +63,12 @@ impl Absence {
 }
 
 /// One cluster as watched.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct SiteWatch {
     groups: Vec<GroupWatch>,
     keys: Keys,
-    names: Vec<String>,
-    /// What was found, until it is told.
+    /// What was found, and lines for the timeline, until they are told.
+    notes: Vec<String>,
     untold: Vec<OfCluster>,
     invariants: Invariants,
 }
@@ -78,6 +79,8 @@ pub struct ClusterWatch {
     plan: Arc<Plan>,
     /// By host: its cluster and its number, for nodes.
     nodes: Vec<Option<(usize, NodeId)>>,
+    /// By cluster: the names of its nodes.
+    names: Vec<Vec<String>>,
     pub sites: Vec<SiteWatch>,
 }
 
@@ -85,8 +88,8 @@ pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     let names = |cluster: &ClusterPlan| {
         cluster.hosts.iter().map(|host| plan.hosts[host.index()].name.clone()).collect()
     };
-    let sites = plan.clusters().iter().map(|c| SiteWatch::new(c, names(c))).collect();
-    Some(Box::new(ClusterWatch { plan: plan.clone(), nodes: nodes_of(plan)?, sites }))
+    let (sites, names) = plan.clusters().iter().map(|c| (SiteWatch::new(c), names(c))).unzip();
+    Some(Box::new(ClusterWatch { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
 }
 
 impl Witness for ClusterWatch {
@@ -96,20 +99,20 @@ impl Witness for ClusterWatch {
         if let Some(&ClusterNews::Answer { request, error }) = happening.what.news() {
             return out.came_of(request, &|| Some(format!("refused: {}", ClusterError(error?))));
         }
-        let plan = &self.plan.clusters()[site];
-        let there = &world.clusters()[site];
-        let watch = &mut self.sites[site];
-        watch.invariants.happened(happening, node, (plan, &watch.names), there, world);
-        let mut notes = Vec::new();
-        watch.happened(happening, node, (there, world), &mut notes);
-        watch.keys.happened(happening.at, node, happening.what, (there, world), &mut notes);
-        notes.into_iter().for_each(|text| out.note(host, text));
+        let (watch, now) = self.site(site, happening.at, world);
+        watch.invariants.take(now.at, happening.what, node, now.plan, &now);
+        watch.happened(happening.what, node, &now);
+        watch.keys.happened(node, happening.what, &now);
+        for text in watch.notes.drain(..).chain(watch.keys.notes.drain(..)) {
+            out.note(host, text);
+        }
         watch.tell(host, out);
     }
 
     fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn Audience) {
-        for (watch, site) in self.sites.iter_mut().zip(world.clusters()) {
-            watch.keys.look(at, (site, world));
+        for site in 0..self.sites.len() {
+            let (watch, now) = self.site(site, at, world);
+            watch.keys.look(&now);
         }
     }
 
@@ -119,16 +122,16 @@ impl Witness for ClusterWatch {
         world: &World,
         out: &mut dyn Audience,
     ) -> Vec<ExpectationResult> {
-        let there = self.sites.iter_mut().zip(self.plan.clusters()).zip(world.clusters());
-        for ((watch, plan), site) in there {
-            watch.invariants.end(at, (plan, &watch.names), site, world);
-            watch.keys.end(at);
+        for site in 0..self.sites.len() {
+            let (watch, now) = self.site(site, at, world);
+            watch.invariants.end(at, now.plan, &now);
+            watch.keys.end(&now);
             let groups = (0..watch.groups.len() as u16).map(GroupId);
-            let wanted = groups.filter(|&group| is_wanted(group, site, world));
+            let wanted = groups.filter(|&group| is_wanted(group, now.site, world));
             watch.untold.extend(wanted.map(OfCluster::StillWanted));
             let breaches = watch.invariants.breaches.iter();
             watch.untold.extend(breaches.map(|one| OfCluster::Broken(one.name, one.quirk)));
-            watch.tell(plan.hosts[0], out);
+            watch.tell(now.plan.hosts[0], out);
         }
         self.breaches()
     }
@@ -150,6 +153,16 @@ impl Witness for ClusterWatch {
 }
 
 impl ClusterWatch {
+    fn site<'a>(
+        &'a mut self,
+        n: usize,
+        at: SimTime,
+        world: &'a World,
+    ) -> (&'a mut SiteWatch, Outside<'a>) {
+        let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
+        (&mut self.sites[n], Outside { at, plan, names: &self.names[n], site, world })
+    }
+
     /// Breaches that the scenario does not expect, as failed expectations.
     fn breaches(&self) -> Vec<ExpectationResult> {
         let mut results: Vec<ExpectationResult> = Vec::new();
@@ -180,20 +193,10 @@ impl ClusterWatch {
 }
 
 impl SiteWatch {
-    fn new(plan: &ClusterPlan, names: Vec<String>) -> SiteWatch {
-        let group = |name: &str| GroupWatch {
-            name: name.to_string(),
-            online: false,
-            down: None,
-            absences: Vec::new(),
-        };
-        SiteWatch {
-            groups: plan.config.groups.iter().map(|config| group(&config.name)).collect(),
-            keys: Keys::new(&plan.config, names.clone()),
-            names,
-            untold: Vec::new(),
-            invariants: Invariants::default(),
-        }
+    fn new(plan: &ClusterPlan) -> SiteWatch {
+        let group = |name: &str| GroupWatch { name: name.into(), ..GroupWatch::default() };
+        let groups = plan.config.groups.iter().map(|config| group(&config.name)).collect();
+        SiteWatch { groups, keys: Keys::new(&plan.config), ..SiteWatch::default() }
     }
 
     /// The longest time within a stretch during which a group was not online, without a break, and how long
@@ -233,39 +236,30 @@ impl SiteWatch {
         self.keys.losses.iter().filter(within)
     }
 
-    fn happened(
-        &mut self,
-        happening: &Happening,
-        node: NodeId,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
-        let at = happening.at;
-        match (happening.what, happening.what.news()) {
+    fn happened(&mut self, what: What, node: NodeId, now: &Outside) {
+        match (what, what.news()) {
             (_, Some(&ClusterNews::Down(why))) => {
-                notes.extend(why.map(|why| format!("cluster service ends: {}", halted(why))));
-                self.look_at_groups(happening, node, (site, world), notes);
+                self.notes.extend(why.map(|why| format!("cluster service ends: {}", halted(why))));
+                self.look_at_groups(what, node, now);
             }
             (What::Down(how), _) => {
-                self.look_at_groups(happening, node, (site, world), notes);
+                self.look_at_groups(what, node, now);
                 // Its service has ended a moment before: this is why.
                 for absence in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
-                    if absence.from == at {
-                        absence.why = format!("{} {}", name(&self.names, node), how.words());
+                    if absence.from == now.at {
+                        absence.why = format!("{} {}", now.node(node), how.words());
                     }
                 }
             }
             (What::VolumeChecked { status }, _) => {
-                notes.push(format!("volume checked: chkdsk ends with {status}"));
+                self.notes.push(format!("volume checked: chkdsk ends with {status}"));
             }
-            (What::ReservationLost, _) => notes.push("loses a reservation".into()),
+            (What::ReservationLost, _) => self.notes.push("loses a reservation".into()),
             (What::Violated(Violation::TwoWriters { disk, nodes: [last, _] }), _) => {
-                let last = name(&self.names, NodeId(last.0 + 1));
-                notes
-                    .push(format!("writes on disk {:08X}, which {last} has mounted since", disk.0));
+                self.notes.push(overwrites(disk, now.node(NodeId(last.0 + 1))));
             }
             (_, Some(&ClusterNews::Observed(observation))) => {
-                self.observed(happening, node, observation, (site, world), notes);
+                self.observed(what, node, observation, now)
             }
             _ => {}
         }
@@ -277,40 +271,31 @@ impl SiteWatch {
         }
     }
 
-    fn observed(
-        &mut self,
-        happening: &Happening,
-        node: NodeId,
-        observation: Observation,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
-        let at = happening.at;
+    fn observed(&mut self, what: What, node: NodeId, observation: Observation, now: &Outside) {
+        let &Outside { at, site, world, .. } = now;
         match observation {
-            Observation::Formed => notes.push("forms the cluster".into()),
-            Observation::Joined => notes.push("joins the cluster".into()),
+            Observation::Formed => self.notes.push("forms the cluster".into()),
+            Observation::Joined => self.notes.push("joins the cluster".into()),
             Observation::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
-                notes.push(format!("{how} the arbitration for the quorum"));
+                self.notes.push(format!("{how} the arbitration for the quorum"));
             }
             Observation::GroupTaken(group) => {
                 let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
                 let awaited = !watch.online && is_wanted(group, site, world);
                 self.untold.push(OfCluster::Taken { group, awaited });
-                notes.push(format!("owns {}", watch.name));
-                self.look_at_group(happening, node, group, (site, world), notes);
+                self.notes.push(format!("owns {}", watch.name));
+                self.look_at_group(what, node, group, now);
             }
-            Observation::GroupGiven(group) => {
-                self.look_at_group(happening, node, group, (site, world), notes);
-            }
+            Observation::GroupGiven(group) => self.look_at_group(what, node, group, now),
             // Its resources may be others now: deleted, new, or moved here from another group.
-            Observation::Reloaded => self.look_at_groups(happening, node, (site, world), notes),
+            Observation::Reloaded => self.look_at_groups(what, node, now),
             Observation::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
-                    notes.push(format!("{} has failed", name_of(id, site, world)));
+                    self.notes.push(format!("{} has failed", name_of(id, site, world)));
                 }
                 if let Some(config) = resource(id, site, world) {
-                    self.look_at_group(happening, node, config.group, (site, world), notes);
+                    self.look_at_group(what, node, config.group, now);
                 }
             }
             Observation::GaveUp { resource: id, why } => {
@@ -318,37 +303,24 @@ impl SiteWatch {
                 let group = resource(id, site, world).map(|config| usize::from(config.group.0));
                 let group = group.and_then(|group| self.groups.get_mut(group));
                 if let Some(absence) = group.and_then(|group| group.down.as_mut()) {
-                    let node = name(&self.names, node);
+                    let node = now.node(node);
                     absence.gave_up = Some(format!("{node} gave up {text} (at {at})"));
                 }
-                notes.push(format!("gives up {text}"));
+                self.notes.push(format!("gives up {text}"));
             }
             _ => {}
         }
     }
 
-    fn look_at_groups(
-        &mut self,
-        happening: &Happening,
-        node: NodeId,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
+    fn look_at_groups(&mut self, what: What, node: NodeId, now: &Outside) {
         for group in 0..self.groups.len() as u16 {
-            self.look_at_group(happening, node, GroupId(group), (site, world), notes);
+            self.look_at_group(what, node, GroupId(group), now);
         }
     }
 
     /// Whether a group is online now, and what follows from that.
-    fn look_at_group(
-        &mut self,
-        happening: &Happening,
-        node: NodeId,
-        group: GroupId,
-        (site, world): (&ClusterSite, &World),
-        notes: &mut Vec<String>,
-    ) {
-        let at = happening.at;
+    fn look_at_group(&mut self, what: What, node: NodeId, group: GroupId, now: &Outside) {
+        let &Outside { at, site, world, .. } = now;
         let online = group_online(group, site, world);
         let owner = site.owner(group);
         let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
@@ -359,8 +331,8 @@ impl SiteWatch {
         watch.online = online;
         self.untold.push(OfCluster::Online(group, online));
         if !online {
-            let node = name(&self.names, node);
-            let why = match (happening.what, happening.what.news()) {
+            let node = now.node(node);
+            let why = match (what, what.news()) {
                 (What::Down(how), _) => format!("{node} {}", how.words()),
                 (_, Some(&ClusterNews::Down(_))) => format!("the cluster service of {node} ends"),
                 (_, Some(&ClusterNews::Observed(Observation::Resource { resource, state }))) => {
@@ -375,16 +347,12 @@ impl SiteWatch {
                 }
                 _ => "it has other resources".into(),
             };
-            notes.push(format!("{} is not online any more", watch.name));
+            self.notes.push(format!("{} is not online any more", watch.name));
             watch.down = Some(Absence { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
-        notes.push(format!("{} is online", watch.name));
+        self.notes.push(format!("{} is online", watch.name));
         let over = watch.down.take().filter(|_| watch.absences.len() < ABSENCES_MAX);
         watch.absences.extend(over.map(|absence| Absence { until: at, ..absence }));
     }
-}
-
-fn name(names: &[String], node: NodeId) -> &str {
-    names.get(usize::from(node.0).wrapping_sub(1)).map_or("?", String::as_str)
 }

@@ -1,15 +1,15 @@
-//! What must hold of registry checkpoints, from outside: the table in [`super::invariants`] says what.
+//! What must hold of registry checkpoints, from outside: [`rule`] says what.
 //!
 //! Two things are followed: keys of registries, by what the world tells of their content, and files of the
 //! quorum, by what the cluster services tell of their bytes. A write that was begun may be on the disk or
 //! not until its end is told; an end that nobody lived to tell leaves it open for ever.
 
-use super::invariants::Breach;
-use super::look::Look;
+use super::look::{Breach, Look, Scene};
 use crate::base::{SimDuration, SimTime};
+use crate::cluster::checkpoint::RETRY;
 use crate::cluster::world::measures::rule;
 use crate::cluster::world::news::KeyEvent;
-use crate::cluster::{ClusterProfile, NodeId, NodeSet, Observation, ResourceId, ResourceState};
+use crate::cluster::{ClusterProfile, NodeId, Observation, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Saved contents kept for a key.
@@ -18,8 +18,6 @@ const SAVES_MAX: usize = 4096;
 const OPEN_MAX: usize = 64;
 /// A save begins this much after it is due at most: what a busy node needs to get round to it.
 const LATE: SimDuration = SimDuration::from_millis(100);
-/// A save that could not be written is tried again after this time.
-const RETRY: SimDuration = SimDuration::from_secs(60);
 
 /// A checkpoint file.
 #[derive(Clone, Debug, Default)]
@@ -44,25 +42,12 @@ enum Before {
     Kept { key: u64, digest: u64 },
 }
 
-/// Where and when a node's service tells something, and whom its story can be held against.
-pub(super) struct Scene<'a> {
-    pub at: SimTime,
-    pub node: NodeId,
-    /// The members of the cluster as the node knows them.
-    pub members: NodeSet,
-    pub profile: &'a ClusterProfile,
-    /// The article that explains what two nodes do at once, if there is one.
-    pub dispute: Option<&'static str>,
-    pub look: &'a dyn Look,
-}
-
 /// The checkpoints of one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Oracles {
     /// Contents of keys that were saved.
     saved: BTreeMap<u64, BTreeSet<u64>>,
     files: BTreeMap<(ResourceId, u32), File>,
-    watchers: BTreeMap<(ResourceId, u32), NodeSet>,
     starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, Before>>,
     /// The content of a key on a node as it was told last.
     content: BTreeMap<(NodeId, u64), u64>,
@@ -81,7 +66,6 @@ pub(super) struct Oracles {
 impl Oracles {
     /// A node's service has ended.
     pub fn down(&mut self, node: NodeId) {
-        self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
         self.starting.retain(|(of, _), _| *of != node);
         self.content.retain(|(of, _), _| *of != node);
         self.unsaved.retain(|(of, _), _| *of != node);
@@ -109,38 +93,26 @@ impl Oracles {
     }
 
     /// Time has passed: changes whose save should have begun.
-    pub fn look(&mut self, at: SimTime, look: &dyn Look, out: &mut Vec<Breach>) {
-        if self.unsaved.values().all(|due| *due >= at) {
-            return;
-        }
-        let is_late = |(node, _): &(NodeId, u64), due: &SimTime| {
-            let writes = self.writing.iter().any(|(of, ..)| of == node);
-            *due < at && !writes && look.is_up(*node, at)
+    pub fn overdue(&mut self, scene: &mut Scene) {
+        let Scene { at, look, .. } = *scene;
+        let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
+            *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && look.is_up(node, at)
         };
-        let late: Vec<(NodeId, u64)> =
-            self.unsaved.iter().filter(|(of, due)| is_late(of, due)).map(|(of, _)| *of).collect();
-        for of in late {
-            let (node, key) = (look.node(of.0), look.key(of.0, of.1));
+        for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
+            let (node, key) = (look.node(node), look.key(node, key));
             let detail = format!("{node} has not saved {key}, which has changed");
-            let due = self.unsaved.remove(&of).unwrap_or(at);
-            out.push(Breach { at: due, name: rule::CHANGES_ARE_SAVED, quirk: None, detail });
+            scene.found.push(Breach { at, name: rule::CHANGES_ARE_SAVED, quirk: None, detail });
         }
     }
 
     /// Something happened to a key of a node's registry.
-    pub fn key(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        (key, event, digest): (u64, KeyEvent, u64),
-        (profile, look): (&ClusterProfile, &dyn Look),
-        out: &mut Vec<Breach>,
-    ) {
+    pub fn key(&mut self, scene: &mut Scene, key: u64, event: KeyEvent, digest: u64) {
+        let Scene { at, node, look, .. } = *scene;
         let of = (node, key);
         let before = self.content.insert(of, digest);
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
-                let due = at + profile.checkpoint_save_delay + LATE;
+                let due = at + scene.profile().checkpoint_save_delay + LATE;
                 let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
                 self.unsaved.entry(of).or_insert(due);
                 let changed =
@@ -174,31 +146,21 @@ impl Oracles {
                 let known =
                     saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
                 if !known {
-                    let detail = format!(
-                        "{} restored {} as nobody had saved it",
-                        look.node(node),
-                        look.key(node, key)
-                    );
-                    let (name, quirk) = (rule::RESTORED_WAS_SAVED, torn(profile));
-                    out.push(Breach { at, name, quirk, detail });
+                    let deed = format!("restored {} as nobody had saved it", look.key(node, key));
+                    scene.blame(rule::RESTORED_WAS_SAVED, torn(scene.profile()), &deed);
                 }
             }
             KeyEvent::Spoilt => {
-                let detail = format!(
-                    "{} could not restore {}, and spoilt it",
-                    look.node(node),
-                    look.key(node, key)
-                );
-                let name = rule::FAILED_RESTORE_CHANGES_NOTHING;
-                out.push(Breach { at, name, quirk: None, detail });
+                let deed = format!("could not restore {}, and spoilt it", look.key(node, key));
+                scene.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &deed);
             }
             KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched => {}
         }
     }
 
     /// A node's service tells something.
-    pub fn observed(&mut self, scene: &Scene<'_>, observation: Observation, out: &mut Vec<Breach>) {
-        let &Scene { at, node, profile, look, .. } = scene;
+    pub fn observed(&mut self, scene: &mut Scene, observation: Observation) {
+        let Scene { at, node, look, .. } = *scene;
         match observation {
             Observation::CheckpointSaving { resource, number, digest, .. } => {
                 self.writing.insert((node, resource, number));
@@ -210,7 +172,7 @@ impl Oracles {
             }
             Observation::CheckpointSaved { resource, number, digest } => {
                 self.writing.remove(&(node, resource, number));
-                self.put_off(node, at + profile.checkpoint_save_delay + LATE);
+                self.put_off(node, at + scene.profile().checkpoint_save_delay + LATE);
                 let file = self.files.entry((resource, number)).or_default();
                 file.completed = Some(digest);
                 file.given_up = file.closed.then_some((node, digest));
@@ -224,11 +186,12 @@ impl Oracles {
                     all.remove(&number);
                 }
                 if let Some(digest) = digest {
-                    self.restored(scene, (resource, number, digest), out);
+                    self.restored(scene, resource, number, digest);
                 }
             }
             Observation::CheckpointWatched { resource, number, watched } => {
-                self.watched(scene, (resource, number, watched), out);
+                let file = self.files.entry((resource, number)).or_default();
+                (file.closed, file.given_up) = (!watched, None);
             }
             Observation::Resource { resource, state: ResourceState::OnlinePending } => {
                 self.failed.remove(&(node, resource));
@@ -238,7 +201,7 @@ impl Oracles {
                 self.starting.remove(&(node, resource));
                 match state {
                     ResourceState::Failed => drop(self.failed.insert((node, resource))),
-                    ResourceState::Offline => self.went_offline(scene, resource, out),
+                    ResourceState::Offline => self.went_offline(scene, resource),
                     _ => {}
                 }
             }
@@ -247,32 +210,25 @@ impl Oracles {
     }
 
     /// A resource is offline: what was changed before has been saved, unless it had failed.
-    fn went_offline(&mut self, scene: &Scene<'_>, resource: ResourceId, out: &mut Vec<Breach>) {
-        let &Scene { at, node, look, .. } = scene;
+    fn went_offline(&mut self, scene: &mut Scene, resource: ResourceId) {
+        let Scene { at, node, look, .. } = *scene;
         if self.owed.is_empty() {
             return;
         }
         let failed = self.failed.contains(&(node, resource));
         for it in look.listed(node).iter().filter(|it| it.resource == resource) {
             if self.owed.remove(&(node, it.key)) && !failed && look.is_up(node, at) {
-                let detail = format!(
-                    "{} gave up {} without a save, though it had changed",
-                    look.node(node),
+                let deed = format!(
+                    "gave up {} without a save, though it had changed",
                     look.key(node, it.key)
                 );
-                out.push(Breach { at, name: rule::SAVED_IS_RESTORED, quirk: None, detail });
+                scene.blame(rule::SAVED_IS_RESTORED, None, &deed);
             }
         }
     }
 
-    fn restored(
-        &mut self,
-        scene: &Scene<'_>,
-        (resource, number, digest): (ResourceId, u32, u64),
-        out: &mut Vec<Breach>,
-    ) {
-        let &Scene { at, node, profile, look, .. } = scene;
-        let mut breach = |name, quirk, detail| out.push(Breach { at, name, quirk, detail });
+    fn restored(&mut self, scene: &mut Scene, resource: ResourceId, number: u32, digest: u64) {
+        let Scene { node, look, .. } = *scene;
         let what = || format!("checkpoint {number} of {}", look.resource(node, resource));
         let file = self.files.entry((resource, number)).or_default();
         let open = file.open.values().flatten().any(|of| *of == digest);
@@ -281,13 +237,11 @@ impl Oracles {
             saved != digest && !begun
         });
         if given_up {
-            let detail =
-                format!("{} restored {} in another state than was saved", look.node(node), what());
-            breach(rule::SAVED_IS_RESTORED, torn(profile), detail);
+            let deed = format!("restored {} in another state than was saved", what());
+            scene.blame(rule::SAVED_IS_RESTORED, torn(scene.profile()), &deed);
         } else if file.completed.is_some_and(|saved| saved != digest) && !open {
-            let detail =
-                format!("{} restored {} in an older state than was saved", look.node(node), what());
-            breach(rule::NEWEST_IS_RESTORED, torn(profile), detail);
+            let deed = format!("restored {} in an older state than was saved", what());
+            scene.blame(rule::NEWEST_IS_RESTORED, torn(scene.profile()), &deed);
         }
         file.completed = Some(digest);
         let listed = look.listed(node);
@@ -295,36 +249,8 @@ impl Oracles {
         if let (Some(it), Some(files)) = (it, look.files())
             && !files.iter().any(|name| name.eq_ignore_ascii_case(&it.file))
         {
-            let detail = format!("{} restored {}, which is not there", look.node(node), it.file);
-            breach(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
-        }
-    }
-
-    fn watched(
-        &mut self,
-        scene: &Scene<'_>,
-        (resource, number, watched): (ResourceId, u32, bool),
-        out: &mut Vec<Breach>,
-    ) {
-        let &Scene { at, node, members, dispute, look, .. } = scene;
-        let file = self.files.entry((resource, number)).or_default();
-        (file.closed, file.given_up) = (!watched, None);
-        let nodes = self.watchers.entry((resource, number)).or_default();
-        nodes.remove(node);
-        if !watched {
-            return;
-        }
-        let counts = |other: &NodeId| members.contains(*other) && look.is_up(*other, at);
-        let other = nodes.iter().find(counts).filter(|_| look.is_up(node, at));
-        nodes.insert(node);
-        if let Some(other) = other {
-            let detail = format!(
-                "{} and {} both watch checkpoint {number} of {}",
-                look.node(other),
-                look.node(node),
-                look.resource(node, resource)
-            );
-            out.push(Breach { at, name: rule::ONE_WATCHER, quirk: dispute, detail });
+            let deed = format!("restored {}, which is not there", it.file);
+            scene.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &deed);
         }
     }
 
@@ -338,10 +264,9 @@ impl Oracles {
         if mine.is_empty() {
             return;
         }
-        let files = look.files();
-        let is_there = |file: &str| {
-            files.as_ref().is_none_or(|files| files.iter().any(|f| f.eq_ignore_ascii_case(file)))
-        };
+        // Without a disk the files are on a share of the majority: that they are there is not looked at.
+        let Some(files) = look.files() else { return };
+        let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
         let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
         let first = |it: &&super::look::Listed| match is_there(&it.file) {
             true => Some((it.number, Before::Restored)),
@@ -349,44 +274,32 @@ impl Oracles {
             false if shared(it.key) => None,
             false => Some((it.number, Before::Kept { key: it.key, digest: it.digest })),
         };
-        // Without a disk the files are on a share of the majority: that they are there is not looked at.
-        if files.is_some() {
-            self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
-        }
+        self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
     }
 
     /// The code of a resource starts.
-    pub fn runs(
-        &mut self,
-        at: SimTime,
-        node: NodeId,
-        resource: ResourceId,
-        look: &dyn Look,
-        out: &mut Vec<Breach>,
-    ) {
+    pub fn runs(&mut self, scene: &mut Scene, resource: ResourceId) {
+        let Scene { node, look, .. } = *scene;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
         let listed = if before.is_empty() { Vec::new() } else { look.listed(node) };
         for (number, before) in before {
             let it = listed.iter().find(|it| it.resource == resource && it.number == number);
             let Some(it) = it else { continue };
             let (n, r) = (look.node(node), look.resource(node, resource));
-            let (name, detail) = match before {
+            match before {
                 Before::Restored => {
-                    let detail = format!(
-                        "{n} starts {r} before its key {} is restored",
-                        look.key(node, it.key)
-                    );
-                    (rule::RESTORED_BEFORE_START, detail)
+                    let key = look.key(node, it.key);
+                    let deed = format!("starts {r} before its key {key} is restored");
+                    scene.blame(rule::RESTORED_BEFORE_START, None, &deed);
                 }
                 Before::Kept { digest, .. } if it.digest != digest => {
                     let detail = format!(
                         "there is no file of checkpoint {number} of {r}, yet its key changed on {n}"
                     );
-                    (rule::NOTHING_COMES_FROM_NOTHING, detail)
+                    scene.broken(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
                 }
-                Before::Kept { .. } => continue,
-            };
-            out.push(Breach { at, name, quirk: None, detail });
+                Before::Kept { .. } => {}
+            }
         }
     }
 

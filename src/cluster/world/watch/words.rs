@@ -2,6 +2,7 @@
 
 use crate::cluster::world::{ClusterNews, KeyEvent};
 use crate::cluster::{ClusterConfig, GaveUp, GroupId, HaltReason, Observation, ResourceState};
+use crate::sim::shared::Signature;
 
 /// Why a cluster service ended by itself.
 pub fn halted(why: HaltReason) -> &'static str {
@@ -16,6 +17,11 @@ pub fn halted(why: HaltReason) -> &'static str {
         HaltReason::Inconsistent => "it cannot read or write the quorum log (event 1073)",
         HaltReason::Evicted => "it was evicted",
     }
+}
+
+/// What a node does to a disk that is another's.
+pub fn overwrites(disk: Signature, last: &str) -> String {
+    format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
 }
 
 /// Why a failed resource is not started again.
