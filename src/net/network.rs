@@ -5,7 +5,7 @@ use super::capture::{Capture, Frame, Place};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, Verdict};
 use super::outage::{Carrier, Outages, Stranded};
-use super::packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets, to};
+use super::packet::{Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets};
 use super::routes::{Hop, Routes};
 use super::rules::{Judged, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
@@ -316,11 +316,11 @@ impl Network {
         let index = self.packets.insert(header, payload, from);
         let slot = self.packets.slot_mut(index);
         slot.medium = medium;
-        slot.going = to::INTERFACE;
+        slot.going = Going::Interface;
         let address = slot.destination;
         let prefix = subnet.prefix;
         if address == u32::MAX || address == u32::from(prefix.broadcast()) {
-            self.broadcast(index, here, to::SUBNET, sched);
+            self.broadcast(index, here, Going::Subnet, sched);
         } else if prefix.contains(Ipv4Addr::from(address)) {
             self.packets.slot_mut(index).subnet = here;
             self.deliver_on(index, here, sched);
@@ -329,7 +329,7 @@ impl Network {
         } else {
             self.packets.slot_mut(index).subnet = here;
             let holder = self.holder_anywhere(address).unwrap_or(from.0);
-            self.transmit(LOOPBACK, index, to::INTERFACE, holder, interface.host, sched);
+            self.transmit(LOOPBACK, index, Going::Interface, holder, interface.host, sched);
         }
         Ok(())
     }
@@ -347,7 +347,7 @@ impl Network {
             return None;
         }
         match going {
-            to::INTERFACE => {
+            Going::Interface => {
                 let interface = &self.interfaces[target as usize];
                 if interface.address != slot.destination || !interface.is_live() {
                     if !interface.is_live() {
@@ -362,14 +362,14 @@ impl Network {
                 let (interface, packet) = (InterfaceId(target), PacketHandle(index));
                 Some(Delivery::Unicast { host, interface, packet })
             }
-            to::ROUTER => {
+            Going::Router => {
                 medium.counters.delivered += 1;
                 self.forward(index, target, sched);
                 None
             }
-            to::SUBNET | to::SUBNET_RELAYED => {
+            Going::Subnet | Going::SubnetRelayed => {
                 medium.counters.delivered += 1;
-                if going == to::SUBNET && self.subnets[target as usize].relayed {
+                if going == Going::Subnet && self.subnets[target as usize].relayed {
                     self.relay_from(index, target, sched);
                 }
                 sched.fold(self.packets.content(index));
@@ -377,13 +377,13 @@ impl Network {
                 let (subnet, packet) = (SubnetId(target), PacketHandle(index));
                 Some(Delivery::Broadcast { subnet, from, packet })
             }
-            to::RELAY => {
+            Going::Relay => {
                 medium.counters.delivered += 1;
                 self.relay_onto(index, target, None, sched);
                 self.packets.remove(index);
                 None
             }
-            _ => unreachable!("event for a free packet {index}"),
+            Going::Nowhere => unreachable!("event for a free packet {index}"),
         }
     }
 
@@ -430,6 +430,7 @@ impl Network {
         !self.rules.parts(&judged, now)
     }
 
+    #[inline(always)]
     fn send_to_router<S: Scheduler>(&mut self, index: u32, here: u32, address: u32, sched: &mut S) {
         let Some(there) = self.prefixes.find(address) else {
             return self.drop_packet(index, DropCause::NoRoute);
@@ -442,7 +443,7 @@ impl Network {
         self.packets.slot_mut(index).subnet = there.0;
         let medium = self.subnets[here as usize].medium;
         let actor = self.routers[router.0 as usize].actor;
-        self.transmit(medium, index, to::ROUTER, router.0, actor, sched);
+        self.transmit(medium, index, Going::Router, router.0, actor, sched);
     }
 
     /// A router has a packet.
@@ -470,25 +471,25 @@ impl Network {
                 if slot.destination != u32::from(prefix.broadcast()) {
                     self.deliver_on(index, subnet, sched);
                 } else if at.config.directed_broadcasts {
-                    self.broadcast(index, subnet, to::SUBNET_RELAYED, sched);
+                    self.broadcast(index, subnet, Going::SubnetRelayed, sched);
                 } else {
                     self.drop_packet(index, DropCause::BroadcastRefused);
                 }
             }
             Hop::Link { medium, router } => {
                 let actor = self.routers[router.0 as usize].actor;
-                self.transmit(medium, index, to::ROUTER, router.0, actor, sched);
+                self.transmit(medium, index, Going::Router, router.0, actor, sched);
             }
             Hop::Via { subnet, router } => {
                 let actor = self.routers[router.0 as usize].actor;
                 let medium = self.subnets[subnet.0 as usize].medium;
-                self.transmit(medium, index, to::ROUTER, router.0, actor, sched);
+                self.transmit(medium, index, Going::Router, router.0, actor, sched);
             }
         }
     }
 
     /// Puts a packet on the subnet of its destination.
-    #[inline]
+    #[inline(always)]
     fn deliver_on<S: Scheduler>(&mut self, index: u32, subnet: u32, sched: &mut S) {
         let slot = self.packets.slot(index);
         let from = slot.from;
@@ -500,10 +501,10 @@ impl Network {
         };
         let medium = if holder == from.0 { LOOPBACK } else { on.medium };
         let actor = self.interfaces[holder as usize].host;
-        self.transmit(medium, index, to::INTERFACE, holder, actor, sched);
+        self.transmit(medium, index, Going::Interface, holder, actor, sched);
     }
 
-    fn broadcast<S: Scheduler>(&mut self, index: u32, subnet: u32, going: u8, sched: &mut S) {
+    fn broadcast<S: Scheduler>(&mut self, index: u32, subnet: u32, going: Going, sched: &mut S) {
         let on = &self.subnets[subnet as usize];
         let (medium, actor) = (on.medium, on.actor);
         self.packets.slot_mut(index).subnet = subnet;
@@ -526,7 +527,7 @@ impl Network {
                 let copy = self.packets.duplicate(index);
                 self.packets.slot_mut(copy).ttl -= 1;
                 let actor = self.routers[other.0 as usize].actor;
-                self.transmit(medium, copy, to::RELAY, other.0, actor, sched);
+                self.transmit(medium, copy, Going::Relay, other.0, actor, sched);
             }
         }
     }
@@ -548,18 +549,18 @@ impl Network {
             if Some(subnet) != except {
                 let copy = self.packets.duplicate(index);
                 self.packets.slot_mut(copy).ttl -= 1;
-                self.broadcast(copy, subnet, to::SUBNET_RELAYED, sched);
+                self.broadcast(copy, subnet, Going::SubnetRelayed, sched);
             }
         }
     }
 
     /// Puts a packet on a medium.
-    #[inline]
+    #[inline(always)]
     fn transmit<S: Scheduler>(
         &mut self,
         medium: u32,
         index: u32,
-        going: u8,
+        going: Going,
         target: u32,
         actor: ActorId,
         sched: &mut S,
@@ -570,7 +571,7 @@ impl Network {
         let now = sched.now();
         if on.plain && on.up && !self.rules.any_alive(now) && self.capture.is_none() {
             on.counters.sent += 1;
-            on.counters.bytes += u64::from(self.packets.wire_bytes(index));
+            on.counters.bytes += u64::from(slot.wire_bytes());
             let payload = NETWORK_EVENT | index;
             match on.channel {
                 Some(channel) => sched.schedule_on(channel, actor, payload),
@@ -593,7 +594,7 @@ impl Network {
     ) {
         let now = sched.now();
         let mut verdict = self.judge(medium, index, now);
-        let bytes = self.packets.wire_bytes(index);
+        let bytes = self.packets.slot(index).wire_bytes();
         let on = &mut self.media[medium as usize];
         on.counters.sent += 1;
         on.counters.bytes += u64::from(bytes);
@@ -643,7 +644,8 @@ impl Network {
         if verdict.dropped.is_none() && self.rules.any_alive(now) {
             let slot = self.packets.slot(index);
             let sender = &self.interfaces[slot.from.0 as usize];
-            let is_broadcast = slot.going >= to::SUBNET;
+            let is_broadcast =
+                matches!(slot.going, Going::Subnet | Going::SubnetRelayed | Going::Relay);
             let subnet = Some(SubnetId(slot.subnet));
             let holder = if is_broadcast {
                 None

@@ -79,33 +79,33 @@ impl PacketHeader {
     }
 }
 
-/// Where a packet on a medium is going.
-pub(super) mod to {
-    pub(in super::super) const FREE: u8 = 0;
-    /// To an interface, `target` its index.
-    pub(in super::super) const INTERFACE: u8 = 1;
-    /// To a router, `target` its index.
-    pub(in super::super) const ROUTER: u8 = 2;
-    /// To all of a subnet, `target` its index.
-    pub(in super::super) const SUBNET: u8 = 3;
+/// Where a packet on a medium is going; `target` is the index of that.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub(super) enum Going {
+    /// The slot is free.
+    #[default]
+    Nowhere,
+    Interface,
+    Router,
+    /// To all of a subnet.
+    Subnet,
     /// The same, already forwarded by a router.
-    pub(in super::super) const SUBNET_RELAYED: u8 = 4;
-    /// A broadcast a router shall forward, `target` its index.
-    pub(in super::super) const RELAY: u8 = 5;
+    SubnetRelayed,
+    /// To a router, which shall forward it as a broadcast.
+    Relay,
 }
 
 /// One slot. The first cache line holds all that forwarding needs.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 #[repr(C, align(64))]
 pub(super) struct Slot {
-    pub(super) source: u32,
+    source: u32,
     pub(super) destination: u32,
     source_port: u16,
     destination_port: u16,
-    pub(super) length: u16,
+    length: u16,
     pub(super) ttl: u8,
-    /// One of [`to`].
-    pub(super) going: u8,
+    pub(super) going: Going,
     /// Index of what it is going to.
     pub(super) target: u32,
     /// The medium it is on, and that medium's epoch when it was sent.
@@ -116,69 +116,54 @@ pub(super) struct Slot {
     pub(super) from: InterfaceId,
     /// Spill buffer plus one, zero for none.
     spill: u32,
-    sequence: u32,
-    acknowledgement: u32,
-    window: u16,
-    flags: u8,
-    is_tcp: bool,
-    inline: [u8; INLINE],
+    segment: Option<TcpSegment>,
+    /// In words, with zeros behind the payload.
+    inline: [[u8; 8]; INLINE / 8],
 }
 
 const _: () = assert!(size_of::<Slot>() == 128);
 
 impl Slot {
-    /// Words that name the headers, for the digest.
+    /// IPv4 length of the packet in bytes.
     #[inline]
-    fn header_words(&self) -> [u64; 3] {
-        let s = self;
-        let ports = u64::from(s.source_port) << 48 | u64::from(s.destination_port) << 32;
-        let rest = u64::from(s.is_tcp) << 31 | u64::from(s.ttl) << 16 | u64::from(s.length);
-        let tcp = u64::from(s.sequence) << 32 | u64::from(s.acknowledgement);
-        let more = tcp ^ (u64::from(s.window) << 8 | u64::from(s.flags)).rotate_left(40);
-        [u64::from(s.source) << 32 | u64::from(s.destination), ports | rest, more]
+    pub(super) fn wire_bytes(&self) -> u32 {
+        u32::from(self.length) + if self.segment.is_some() { 40 } else { 28 }
     }
-}
 
-/// Copies a payload into a slot. Most are 32 to 72 bytes long: three moves of fixed size, overlapping,
-/// instead of a call.
-#[inline]
-fn copy_short(into: &mut [u8; INLINE], payload: &[u8]) {
-    const PART: usize = 32;
-    let length = payload.len();
-    match (payload.first_chunk::<PART>(), payload.last_chunk::<PART>()) {
-        (Some(first), Some(last)) => {
-            if let Some(middle) = payload[PART..].first_chunk::<PART>() {
-                into[PART..2 * PART].copy_from_slice(middle);
-            }
-            into[..PART].copy_from_slice(first);
-            into[length - PART..length].copy_from_slice(last);
+    /// A hash of the headers. Its products do not wait for each other.
+    #[inline(always)]
+    fn hash_headers(&self) -> u64 {
+        let addresses = u64::from(self.source) << 32 | u64::from(self.destination);
+        let ports = u64::from(self.source_port) << 48 | u64::from(self.destination_port) << 32;
+        let (mut rest, mut tcp) = (u64::from(self.ttl) << 16 | u64::from(self.length), 0);
+        if let Some(s) = self.segment {
+            rest |= 1 << 31;
+            tcp = u64::from(s.sequence) << 32 | u64::from(s.acknowledgement);
+            tcp ^= (u64::from(s.window) << 8 | u64::from(s.flags)).rotate_left(40);
         }
-        _ => into[..length].copy_from_slice(payload),
+        addresses.wrapping_mul(0xA076_1D64_78BD_642F)
+            ^ (ports | rest).wrapping_mul(0xE703_7ED1_A0B4_28DB).rotate_left(21)
+            ^ tcp.wrapping_mul(0x8EBC_6AF0_9C88_C6E3).rotate_left(42)
     }
-}
 
-/// A hash of the first `length` bytes of a slot's payload. Each 16 bytes are multiplied with keys of
-/// their place, and no product waits for another.
-#[inline]
-fn hash_short(payload: &[u8; INLINE], length: usize) -> u64 {
-    const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
-    let word = |at: usize| match payload[at..].first_chunk() {
-        _ if at >= length => 0,
-        Some(&word) if length - at >= 8 => u64::from_le_bytes(word),
-        Some(&word) => u64::from_le_bytes(word) & !(u64::MAX << (8 * (length - at))),
-        None => 0,
-    };
-    let mut sum = (length as u64 + 1).wrapping_mul(STEP);
-    let mut key = 0xA076_1D64_78BD_642F_u64;
-    let mut at = 0;
-    while at < length {
-        let second = if at + 8 < length { word(at + 8) } else { 0 };
-        let product = u128::from(word(at) ^ key) * u128::from(second ^ key.rotate_left(32) ^ STEP);
-        sum = sum.wrapping_add(product as u64 ^ ((product >> 64) as u64).rotate_left(17));
-        key = key.wrapping_add(STEP);
-        at += 16;
+    /// A hash of the payload that it holds itself. Each 16 bytes are multiplied with keys of their place, and
+    /// no product waits for another.
+    #[inline(always)]
+    fn hash_inline(&self) -> u64 {
+        const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
+        let word = |at: usize| self.inline.get(at).map_or(0, |word| u64::from_le_bytes(*word));
+        let mut sum = (u64::from(self.length) + 1).wrapping_mul(STEP);
+        let mut key = 0xA076_1D64_78BD_642F_u64;
+        for pair in 0..INLINE.div_ceil(16) {
+            if 16 * pair < usize::from(self.length) {
+                let second = word(2 * pair + 1) ^ key.rotate_left(32) ^ STEP;
+                let product = u128::from(word(2 * pair) ^ key) * u128::from(second);
+                sum = sum.wrapping_add(product as u64 ^ ((product >> 64) as u64).rotate_left(17));
+            }
+            key = key.wrapping_add(STEP);
+        }
+        sum
     }
-    sum
 }
 
 /// All packets.
@@ -200,10 +185,7 @@ impl Packets {
         payload: &[u8],
         from: InterfaceId,
     ) -> u32 {
-        let index = match self.free.pop() {
-            Some(index) => index,
-            None => self.grow(),
-        };
+        let index = self.free.pop().unwrap_or_else(|| self.grow());
         let spill = if payload.len() > INLINE { self.spill(payload) } else { 0 };
         let slot = &mut self.slots[index as usize];
         slot.source = u32::from(*header.source.ip());
@@ -214,31 +196,20 @@ impl Packets {
         slot.ttl = header.ttl;
         slot.from = from;
         slot.spill = spill;
-        match header.transport {
-            Transport::Udp => {
-                slot.is_tcp = false;
-                (slot.sequence, slot.acknowledgement, slot.window, slot.flags) = (0, 0, 0, 0);
-            }
-            Transport::Tcp(s) => {
-                slot.is_tcp = true;
-                slot.sequence = s.sequence;
-                slot.acknowledgement = s.acknowledgement;
-                slot.window = s.window;
-                slot.flags = s.flags;
-            }
-        }
+        slot.segment = match header.transport {
+            Transport::Udp => None,
+            Transport::Tcp(segment) => Some(segment),
+        };
         if spill == 0 {
-            copy_short(&mut slot.inline, payload);
+            slot.inline = [[0; 8]; INLINE / 8];
+            slot.inline.as_flattened_mut()[..payload.len()].copy_from_slice(payload);
         }
         index
     }
 
     /// A second packet just like this one.
     pub(super) fn duplicate(&mut self, index: u32) -> u32 {
-        let copy = match self.free.pop() {
-            Some(copy) => copy,
-            None => self.grow(),
-        };
+        let copy = self.free.pop().unwrap_or_else(|| self.grow());
         let mut slot = self.slots[index as usize].clone();
         if slot.spill != 0 {
             let bytes = *self.spills[slot.spill as usize - 1];
@@ -252,8 +223,8 @@ impl Packets {
     #[inline]
     pub(super) fn remove(&mut self, index: u32) {
         let slot = &mut self.slots[index as usize];
-        assert!(slot.going != to::FREE, "packet {index} released twice");
-        slot.going = to::FREE;
+        assert!(slot.going != Going::Nowhere, "packet {index} released twice");
+        slot.going = Going::Nowhere;
         if slot.spill != 0 {
             self.free_spills.push(slot.spill - 1);
         }
@@ -265,7 +236,7 @@ impl Packets {
     pub(super) fn prefetch(&self, index: u32) {
         if let Some(slot) = self.slots.get(index as usize) {
             prefetch(slot);
-            prefetch(&slot.inline[INLINE - 1]);
+            prefetch(&slot.inline[1]);
         }
     }
 
@@ -282,21 +253,11 @@ impl Packets {
     #[inline]
     pub(super) fn header(&self, index: u32) -> PacketHeader {
         let slot = &self.slots[index as usize];
-        let transport = if slot.is_tcp {
-            Transport::Tcp(TcpSegment {
-                sequence: slot.sequence,
-                acknowledgement: slot.acknowledgement,
-                flags: slot.flags,
-                window: slot.window,
-            })
-        } else {
-            Transport::Udp
-        };
         PacketHeader {
             source: SocketAddrV4::new(Ipv4Addr::from(slot.source), slot.source_port),
             destination: SocketAddrV4::new(Ipv4Addr::from(slot.destination), slot.destination_port),
             ttl: slot.ttl,
-            transport,
+            transport: slot.segment.map_or(Transport::Udp, Transport::Tcp),
         }
     }
 
@@ -305,7 +266,7 @@ impl Packets {
         let slot = &self.slots[index as usize];
         let length = usize::from(slot.length);
         match slot.spill {
-            0 => &slot.inline[..length],
+            0 => &slot.inline.as_flattened()[..length],
             spill => &self.spills[spill as usize - 1][..length],
         }
     }
@@ -314,23 +275,10 @@ impl Packets {
     #[inline]
     pub(super) fn content(&self, index: u32) -> u64 {
         let slot = &self.slots[index as usize];
-        // The headers' products do not wait for each other.
-        let [a, b, c] = slot.header_words();
-        let headers = a.wrapping_mul(0xA076_1D64_78BD_642F)
-            ^ b.wrapping_mul(0xE703_7ED1_A0B4_28DB).rotate_left(21)
-            ^ c.wrapping_mul(0x8EBC_6AF0_9C88_C6E3).rotate_left(42);
-        let length = usize::from(slot.length);
-        headers.wrapping_add(match slot.spill {
-            0 => hash_short(&slot.inline, length),
-            spill => hash_bytes(&self.spills[spill as usize - 1][..length]),
+        slot.hash_headers().wrapping_add(match slot.spill {
+            0 => slot.hash_inline(),
+            _ => hash_bytes(self.payload(index)),
         })
-    }
-
-    /// IPv4 length of the packet in bytes.
-    #[inline]
-    pub(super) fn wire_bytes(&self, index: u32) -> u32 {
-        let slot = &self.slots[index as usize];
-        u32::from(slot.length) + if slot.is_tcp { 40 } else { 28 }
     }
 
     /// Packets in the network now.
@@ -349,27 +297,7 @@ impl Packets {
     fn grow(&mut self) -> u32 {
         let index = self.slots.len() as u32;
         assert!(index < 1 << 30, "more than 2^30 packets in flight");
-        self.slots.push(Slot {
-            source: 0,
-            destination: 0,
-            source_port: 0,
-            destination_port: 0,
-            length: 0,
-            ttl: 0,
-            going: to::FREE,
-            target: 0,
-            medium: 0,
-            epoch: 0,
-            subnet: 0,
-            from: InterfaceId(0),
-            spill: 0,
-            sequence: 0,
-            acknowledgement: 0,
-            window: 0,
-            flags: 0,
-            is_tcp: false,
-            inline: [0; INLINE],
-        });
+        self.slots.push(Slot::default());
         index
     }
 
@@ -399,7 +327,7 @@ mod tests {
         for length in [0, 1, INLINE, INLINE + 1, 576, PAYLOAD_MAX] {
             let payload: Vec<u8> = (0..length).map(|i| i as u8).collect();
             let index = packets.insert(&header(), &payload, InterfaceId(9));
-            packets.slot_mut(index).going = to::INTERFACE;
+            packets.slot_mut(index).going = Going::Interface;
             let copy = packets.duplicate(index);
             packets.remove(index);
             assert_eq!(packets.payload(copy), payload);
@@ -415,7 +343,7 @@ mod tests {
     fn a_packet_is_released_once() {
         let mut packets = Packets::default();
         let index = packets.insert(&header(), b"x", InterfaceId(0));
-        packets.slot_mut(index).going = to::INTERFACE;
+        packets.slot_mut(index).going = Going::Interface;
         packets.remove(index);
         packets.remove(index);
     }

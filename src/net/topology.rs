@@ -18,7 +18,7 @@ pub struct RouterId(pub u32);
 pub struct LinkId(pub u32);
 
 /// A host's place on a subnet. Keeps its number when it moves.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct InterfaceId(pub u32);
 
 /// How a subnet, or each direction of a link, carries packets.

@@ -1,6 +1,7 @@
 //! NetBIOS names: 15 bytes and a suffix, within a scope (RFC 1001 14, Q194203).
 
 use super::code_page::CodePage;
+use std::cmp::Ordering;
 use std::fmt;
 use thiserror::Error;
 
@@ -9,8 +10,23 @@ use thiserror::Error;
 pub struct Suffix(pub u8);
 
 /// A NetBIOS name: 16 raw bytes compared exactly, the last of them the suffix.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, PartialEq, Eq, Hash)]
 pub struct NetbiosName([u8; 16]);
+
+impl Ord for NetbiosName {
+    /// Byte by byte, as one number: names are the keys of most tables.
+    #[inline]
+    fn cmp(&self, other: &NetbiosName) -> Ordering {
+        u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for NetbiosName {
+    #[inline]
+    fn partial_cmp(&self, other: &NetbiosName) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 /// A NetBIOS scope: dot-separated labels as text, empty for no scope.
 ///
@@ -167,19 +183,27 @@ pub(super) mod first_level {
     /// The length byte of the first label.
     const LETTERS: usize = 32;
 
+    /// The two letters of a zero byte. Letters are reckoned in pairs and without a branch, so that the
+    /// processor does many at once: every datagram carries a name.
+    const ZERO: u16 = u16::from_le_bytes(*b"AA");
+
     /// Appends the encoded name.
+    #[inline(always)]
     pub(in crate::wire) fn encode(name: &NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
-        let mut plain = [0; PLAIN_LEN];
-        plain[0] = LETTERS as u8;
-        let letters = plain[1..=LETTERS].as_chunks_mut().0;
-        for (letters, quad) in letters.iter_mut().zip(name.as_bytes().as_chunks().0) {
-            *letters = spread(*quad);
+        let mut pairs = [[0; 2]; 16];
+        for (i, pair) in pairs.iter_mut().enumerate() {
+            let byte = u16::from(name.0[i]);
+            *pair = (((byte >> 4 | byte << 8) & 0x0F0F) + ZERO).to_le_bytes();
         }
-        if scope.is_none() {
-            out.extend_from_slice(&plain);
-            return;
+        out.push(LETTERS as u8);
+        out.extend_from_slice(pairs.as_flattened());
+        if !scope.is_none() {
+            encode_scope(scope, out);
         }
-        out.extend_from_slice(&plain[..=LETTERS]);
+        out.push(0);
+    }
+
+    fn encode_scope(scope: &ScopeId, out: &mut Vec<u8>) {
         for label in scope.as_bytes().split(|&b| b == b'.') {
             // A replicated label that is too long is cut in pieces: no client holds such a name anyway.
             for label in label.chunks(ScopeId::LABEL_MAX) {
@@ -187,34 +211,6 @@ pub(super) mod first_level {
                 out.extend_from_slice(label);
             }
         }
-        out.push(0);
-    }
-
-    /// The same byte in all eight places.
-    const fn eight(byte: u8) -> u64 {
-        u64::from_be_bytes([byte; 8])
-    }
-
-    /// Four bytes as eight letters, all at once: every datagram carries a name.
-    fn spread(quad: [u8; 4]) -> [u8; 8] {
-        let x = u64::from(u32::from_be_bytes(quad));
-        let x = (x | x << 16) & 0x0000_FFFF_0000_FFFF;
-        let x = (x | x << 8) & 0x00FF_00FF_00FF_00FF;
-        let x = (x | x << 4) & eight(0x0F);
-        (x + eight(b'A')).to_be_bytes()
-    }
-
-    /// Eight letters as four bytes, and whether all are A to P.
-    fn pack(letters: [u8; 8]) -> ([u8; 4], bool) {
-        let letters = u64::from_be_bytes(letters);
-        // With its high bit set no byte borrows from the next; a letter A to P leaves 0x80 to 0x8F.
-        let nibbles = (letters | eight(0x80)) - eight(b'A');
-        let good = letters & eight(0x80) == 0 && nibbles & eight(0xF0) == eight(0x80);
-        let x = nibbles & eight(0x0F);
-        let x = (x | x >> 4) & 0x00FF_00FF_00FF_00FF;
-        let x = (x | x >> 8) & 0x0000_FFFF_0000_FFFF;
-        let x = (x | x >> 16) as u32;
-        (x.to_be_bytes(), good)
     }
 
     /// Why a name could not be read.
@@ -233,15 +229,15 @@ pub(super) mod first_level {
         let Some(plain) = bytes.first_chunk::<PLAIN_LEN>().filter(|p| p[0] == LETTERS as u8) else {
             return Err(flaw_of_start(bytes));
         };
-        let letters = &plain[1..=LETTERS];
-        let mut raw = [0; 16];
-        let mut all_good = true;
-        for (quad, letters) in raw.as_chunks_mut().0.iter_mut().zip(letters.as_chunks().0) {
-            let (bytes, good) = pack(*letters);
-            *quad = bytes;
-            all_good &= good;
+        let pairs = plain[1..=LETTERS].as_chunks().0;
+        let (mut raw, mut all) = ([0; 16], 0);
+        for (i, byte) in raw.iter_mut().enumerate() {
+            let halves = u16::from_le_bytes(pairs[i]).wrapping_sub(ZERO);
+            *byte = (halves << 4 | halves >> 8) as u8;
+            all |= halves;
         }
-        if !all_good {
+        // Letters A to P leave 0 to 15.
+        if all & 0xF0F0 != 0 {
             return Err(Flaw::Bad);
         }
         let name = NetbiosName::from_bytes(raw);

@@ -380,10 +380,11 @@ impl NbEntry {
 
 impl<'a> Record<'a> {
     /// The address entries of an NB record, in order. A partial entry at the end is skipped.
+    #[inline]
     pub fn entries(&self) -> impl ExactSizeIterator<Item = NbEntry> + Clone + use<'a> {
-        self.rdata.chunks_exact(NbEntry::LEN).map(|chunk| NbEntry {
-            flags: NbFlags(u16::from_be_bytes([chunk[0], chunk[1]])),
-            address: Ipv4Addr::new(chunk[2], chunk[3], chunk[4], chunk[5]),
+        self.rdata.as_chunks().0.iter().map(|&[f0, f1, a, b, c, d]| NbEntry {
+            flags: NbFlags(u16::from_be_bytes([f0, f1])),
+            address: Ipv4Addr::new(a, b, c, d),
         })
     }
 
@@ -395,6 +396,7 @@ impl<'a> Record<'a> {
 
 impl NamePacket<'_> {
     /// The name the message is about: the question's, or else the answer's or the authority record's.
+    #[inline]
     pub fn name(&self) -> Option<(&NetbiosName, &ScopeId)> {
         if let Some(question) = &self.question {
             return Some((&question.name, &question.scope));
@@ -404,6 +406,7 @@ impl NamePacket<'_> {
     }
 
     /// Whether the message is about this name, with every name in it that tells.
+    #[inline]
     pub fn is_about(&self, name: &NetbiosName, scope: &ScopeId) -> bool {
         let record = self.answer.as_ref().and_then(|record| record.name.as_ref());
         self.name() == Some((name, scope)) && record.is_none_or(|(n, s)| (n, s) == (name, scope))

@@ -140,7 +140,7 @@ impl Channels {
         while at > 1 {
             let other = heads[at ^ 1];
             let is_less = whole(other.0) < whole(best.0);
-            best = if is_less { other } else { best };
+            best = std::hint::select_unpredictable(is_less, other, best);
             at /= 2;
             heads[at] = best;
         }

@@ -22,12 +22,13 @@ pub fn peek(bytes: &[u8]) -> Option<(u16, Flags)> {
 
 impl<'a> NamePacket<'a> {
     /// Reads a packet. Bytes after the last record are kept in `trailing`.
+    #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
         let mut reader = ByteReader::<DecodeError>::new(bytes);
         let [i0, i1, f0, f1, counts @ ..] = reader.array::<HEADER_LEN>()?;
         let counts = counts.as_chunks().0;
         let count = |i: usize| u16::from_be_bytes(counts[i]);
-        if counts.iter().any(|&count| u16::from_be_bytes(count) > 1) {
+        if count(0) | count(1) | count(2) | count(3) > 1 {
             return Err(DecodeError::Counts(count(0), count(1), count(2), count(3)));
         }
         let flags = Flags(u16::from_be_bytes([f0, f1]));
@@ -54,7 +55,7 @@ impl<'a> NamePacket<'a> {
             self.authority.is_some(),
             self.additional.is_some(),
         ];
-        push_header(self.id, self.flags, counts, out);
+        push_header(self.id, self.flags, counts.map(u8::from), out);
         if let Some(question) = &self.question {
             first_level::encode(&question.name, &question.scope, out);
             out.extend_from_slice(&question.rr_type.to_be_bytes());
@@ -73,17 +74,17 @@ impl<'a> NamePacket<'a> {
     }
 }
 
-/// Appends the header; `counts` says which sections follow.
-#[inline]
-pub(super) fn push_header(id: u16, flags: Flags, counts: [bool; 4], out: &mut Vec<u8>) {
+/// Appends the header; `counts` are those of the four sections.
+#[inline(always)]
+pub(super) fn push_header(id: u16, flags: Flags, counts: [u8; 4], out: &mut Vec<u8>) {
     let ([i0, i1], [f0, f1]) = (id.to_be_bytes(), flags.0.to_be_bytes());
-    let [questions, answers, authority, additional] = counts.map(u8::from);
+    let [questions, answers, authority, additional] = counts;
     let header = [i0, i1, f0, f1, 0, questions, 0, answers, 0, authority, 0, additional];
     out.extend_from_slice(&header);
 }
 
 /// Appends what stands between a record's name and its data.
-#[inline]
+#[inline(always)]
 pub(super) fn push_record_head(
     rr_type: u16,
     class: u16,
@@ -91,12 +92,9 @@ pub(super) fn push_record_head(
     rdlength: u16,
     out: &mut Vec<u8>,
 ) {
-    let mut head = [0; 10];
-    head[0..2].copy_from_slice(&rr_type.to_be_bytes());
-    head[2..4].copy_from_slice(&class.to_be_bytes());
-    head[4..8].copy_from_slice(&ttl.to_be_bytes());
-    head[8..10].copy_from_slice(&rdlength.to_be_bytes());
-    out.extend_from_slice(&head);
+    let ([t0, t1], [c0, c1]) = (rr_type.to_be_bytes(), class.to_be_bytes());
+    let ([l0, l1, l2, l3], [r0, r1]) = (ttl.to_be_bytes(), rdlength.to_be_bytes());
+    out.extend_from_slice(&[t0, t1, c0, c1, l0, l1, l2, l3, r0, r1]);
 }
 
 impl Misread for DecodeError {
@@ -142,7 +140,7 @@ impl<'a> ByteReader<'a, DecodeError> {
     }
 
     /// A record's name is given in full, or as the pointer to a first name that stands before it.
-    #[inline]
+    #[inline(always)]
     fn record(&mut self) -> Result<Record<'a>, DecodeError> {
         let points = self.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && self.at() > HEADER_LEN;
         let name = if points { self.take(2).map(|_| None)? } else { Some(self.name()?) };

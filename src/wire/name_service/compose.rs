@@ -207,7 +207,7 @@ pub fn negative_query_response(
         .with_authoritative(true)
         .with_recursion_desired(request.recursion_desired())
         .with_recursion_available(responder == Responder::Server);
-    push_header(id, flags, [false; 4], out);
+    push_header(id, flags, [0; 4], out);
     AnswerHead { id, flags, name, scope, rr_type: TYPE_NULL, ttl: 0 }.push_record(0, out);
 }
 
@@ -223,7 +223,7 @@ pub fn redirect(
     out: &mut Vec<u8>,
 ) {
     let flags = Flags::response(Opcode::Query, Rcode::Ok).with_recursion_desired(true);
-    push_header(id, flags, [false, false, true, true], out);
+    push_header(id, flags, [0, 0, 1, 1], out);
     first_level::encode(name, scope, out);
     let length_at = out.len() + 8;
     push_record_head(TYPE_NS, CLASS_IN, ttl, 0, out);
@@ -266,7 +266,7 @@ const fn registration_answer(rcode: Rcode) -> Flags {
 /// Appends a request with a question and an additional record that points at it.
 fn push_claim(flags: Flags, claim: &Claim<'_>, out: &mut Vec<u8>) {
     let flags = flags.with_broadcast(claim.broadcast);
-    push_header(claim.id, flags, [true, false, false, true], out);
+    push_header(claim.id, flags, [1, 0, 0, 1], out);
     first_level::encode(claim.name, claim.scope, out);
     push_type_and_class(TYPE_NB, out);
     out.extend_from_slice(&FIRST_NAME.to_be_bytes());
@@ -283,11 +283,12 @@ fn push_question(
     rr_type: u16,
     out: &mut Vec<u8>,
 ) {
-    push_header(id, flags, [true, false, false, false], out);
+    push_header(id, flags, [1, 0, 0, 0], out);
     first_level::encode(name, scope, out);
     push_type_and_class(rr_type, out);
 }
 
+#[inline(always)]
 fn push_type_and_class(rr_type: u16, out: &mut Vec<u8>) {
     let ([t0, t1], [c0, c1]) = (rr_type.to_be_bytes(), CLASS_IN.to_be_bytes());
     out.extend_from_slice(&[t0, t1, c0, c1]);
@@ -322,11 +323,13 @@ struct AnswerHead<'a> {
 }
 
 impl AnswerHead<'_> {
+    #[inline(always)]
     fn push(&self, rdlength: u16, out: &mut Vec<u8>) {
-        push_header(self.id, self.flags, [false, true, false, false], out);
+        push_header(self.id, self.flags, [0, 1, 0, 0], out);
         self.push_record(rdlength, out);
     }
 
+    #[inline(always)]
     fn push_record(&self, rdlength: u16, out: &mut Vec<u8>) {
         first_level::encode(self.name, self.scope, out);
         push_record_head(self.rr_type, CLASS_IN, self.ttl, rdlength, out);
