@@ -55,11 +55,13 @@ impl<T> Default for Outbox<T> {
 
 impl<T> Outbox<T> {
     /// Adds an output.
+    #[inline]
     pub fn push(&mut self, item: T) {
         self.items.push(item);
     }
 
     /// Lets `write` append bytes to the arena and names what it appended.
+    #[inline]
     pub fn write(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> ByteRange {
         let start = self.bytes.len();
         write(&mut self.bytes);
@@ -67,13 +69,52 @@ impl<T> Outbox<T> {
     }
 
     /// The bytes that `write` named.
+    #[inline]
     pub fn bytes(&self, range: ByteRange) -> &[u8] {
         &self.bytes[Range { start: range.start as usize, end: range.end as usize }]
     }
 
     /// Forgets outputs and bytes, keeps the memory.
+    #[inline]
     pub fn clear(&mut self) {
         self.items.clear();
         self.bytes.clear();
     }
+}
+
+/// An empty outbox between two uses. It is taken out while its owner acts on the outputs; that moves a pointer
+/// and no more.
+#[derive(Debug)]
+pub struct SpareOutbox<T>(Option<Box<Outbox<T>>>);
+
+impl<T> Default for SpareOutbox<T> {
+    fn default() -> Self {
+        SpareOutbox(None)
+    }
+}
+
+impl<T> SpareOutbox<T> {
+    /// The outbox; a new one while it is in use.
+    #[inline]
+    pub fn take(&mut self) -> Box<Outbox<T>> {
+        self.0.take().unwrap_or_default()
+    }
+
+    /// Empties an outbox and keeps it.
+    #[inline]
+    pub fn put_back(&mut self, mut out: Box<Outbox<T>>) {
+        out.clear();
+        self.0 = Some(out);
+    }
+}
+
+/// The earliest of these deadlines. It is asked after every packet, where a chain of iterators would cost as
+/// much as the packet.
+#[inline(always)]
+pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
+    let mut first = SimTime::MAX;
+    for at in deadlines {
+        first = first.min(at.unwrap_or(SimTime::MAX));
+    }
+    (first != SimTime::MAX).then_some(first)
 }

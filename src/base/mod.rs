@@ -15,9 +15,9 @@ mod visible;
 
 pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
-pub use machine::{ByteRange, Machine, Now, Outbox};
+pub use machine::{ByteRange, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::prefetch;
-pub use rng::{Odds, RestingStream, Stream, Streams};
+pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[cfg(test)]
 pub use seeds::seeds;

@@ -10,7 +10,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// The streams of one run.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Streams {
     seed: u64,
 }
@@ -46,6 +46,28 @@ impl RestingStream {
     }
 }
 
+/// Streams by number. Waking one costs thirty draws, so the first ones stay awake, and only the others rest.
+#[derive(Debug)]
+pub struct ManyStreams {
+    streams: Streams,
+    awake: Vec<Stream>,
+    resting: Vec<RestingStream>,
+}
+
+impl ManyStreams {
+    /// So many fit a processor's cache beside the rest of a run.
+    const AWAKE_MAX: usize = 256;
+
+    /// Draws from one of them.
+    #[inline]
+    pub fn draw<T>(&mut self, number: usize, draw: impl FnOnce(&mut Stream) -> T) -> T {
+        match number.checked_sub(self.awake.len()) {
+            None => draw(&mut self.awake[number]),
+            Some(place) => self.streams.draw(&mut self.resting[place], draw),
+        }
+    }
+}
+
 impl Streams {
     /// The streams of the run with this seed.
     pub fn new(seed: u64) -> Streams {
@@ -57,11 +79,31 @@ impl Streams {
         self.at(hash_path(path), 0)
     }
 
+    /// The streams of all these paths.
+    pub fn many(self, mut paths: impl Iterator<Item = String>) -> ManyStreams {
+        let awake = paths.by_ref().take(ManyStreams::AWAKE_MAX).map(|p| self.stream(&p)).collect();
+        ManyStreams {
+            streams: self,
+            awake,
+            resting: paths.map(|p| RestingStream::new(&p)).collect(),
+        }
+    }
+
     /// Goes on with a stream that was put to rest.
+    #[inline]
     pub fn resume(&self, resting: RestingStream) -> Stream {
         self.at(resting.path_hash, resting.ordinal)
     }
 
+    /// Draws from a stream at rest, which then rests behind these draws.
+    pub fn draw<T>(&self, resting: &mut RestingStream, draw: impl FnOnce(&mut Stream) -> T) -> T {
+        let mut stream = self.resume(*resting);
+        let drawn = draw(&mut stream);
+        *resting = stream.rest();
+        drawn
+    }
+
+    #[inline]
     fn at(&self, path_hash: u64, ordinal: u64) -> Stream {
         let mut key = [0u8; 32];
         key[..8].copy_from_slice(&self.seed.to_le_bytes());
@@ -102,10 +144,10 @@ impl Stream {
             return 0;
         }
         // Lemire's method: reject the few values that would favour small results.
-        let threshold = bound.wrapping_neg() % bound;
         loop {
             let product = u128::from(self.next_u64()) * u128::from(bound);
-            if product as u64 >= threshold {
+            // All of those are below the bound, which nearly always spares the division.
+            if product as u64 >= bound || product as u64 >= bound.wrapping_neg() % bound {
                 return (product >> 64) as u64;
             }
         }
@@ -126,6 +168,7 @@ impl Stream {
     }
 
     /// Whether something with these odds happens this time. Odds of zero draw nothing.
+    #[inline]
     pub fn chance(&mut self, odds: Odds) -> bool {
         !odds.is_never() && self.below(u64::from(odds.denominator)) < u64::from(odds.numerator)
     }
@@ -139,12 +182,11 @@ impl Stream {
         let zeros = bits.leading_zeros();
         let mut mantissa = (bits << zeros) >> 32; // m in 1.31 fixed point
         let mut log2: u64 = 0; // 32 fractional bits
-        for bit in (0..32).rev() {
-            mantissa = (mantissa * mantissa) >> 31;
-            if mantissa >= 1 << 32 {
-                mantissa >>= 1;
-                log2 |= 1 << bit;
-            }
+        for _ in 0..32 {
+            let square = mantissa * mantissa;
+            let bit = square >> 63;
+            mantissa = square >> 31 >> bit;
+            log2 = log2 << 1 | bit;
         }
         let minus_log2 = ((u64::from(zeros) + 1) << 32) - log2;
         const LN2: u128 = 2_977_044_472; // ln 2 in 0.32 fixed point

@@ -2,11 +2,10 @@
 //! stands with each of them.
 //!
 //! Each fault, each workload and the operator are actors with lanes and streams of their own. What a host
-//! does of itself (its next look-up, its next outage) is an event of that host, drawn from a stream that
-//! rests as 16 bytes between two draws.
+//! does of itself (its next look-up, its next outage) is an event of that host, drawn from a stream of its own.
 
 use super::timeline::Timeline;
-use crate::base::{ActorId, Event, RestingStream, Scheduler, SimTime, Streams};
+use crate::base::{ActorId, Event, ManyStreams, Scheduler, SimTime, Streams};
 use crate::scenario::{
     Boot, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef, WorkloadRef,
 };
@@ -22,7 +21,7 @@ pub(super) struct Director {
     /// All occurrences of faults, by begin.
     pub(super) occurrences: Vec<Occurrence>,
     /// By workload: the stream of each of its hosts, in the workload's order.
-    resting: Vec<Vec<RestingStream>>,
+    chances: Vec<ManyStreams>,
     /// What has no effect in this run.
     pub(super) without: Option<EntryRef>,
 }
@@ -34,18 +33,18 @@ impl Director {
         places: Places,
         occurrences: Vec<Occurrence>,
     ) -> Director {
-        let resting = plan
+        let chances = plan
             .workloads
             .iter()
             .map(|workload| {
                 let path = |h: &HostRef| {
                     format!("workload/{}/{}", workload.name, plan.hosts[h.index()].name)
                 };
-                workload.what.hosts.iter().map(|h| RestingStream::new(&path(h))).collect()
+                streams.many(workload.what.hosts.iter().map(path))
             })
             .collect();
         let lasting = Lasting::new(places, streams);
-        Director { streams, lasting, occurrences, resting, without: None, plan }
+        Director { streams, lasting, occurrences, chances, without: None, plan }
     }
 
     /// Schedules everything that is known before the run: boots, faults, steps, first look-ups. Each event
@@ -79,10 +78,8 @@ impl Director {
         for (index, workload) in plan.workloads.iter().enumerate() {
             sched.set_lane(places.workload_actors[index]);
             for (place, host) in workload.what.hosts.iter().enumerate() {
-                let mut stream = self.streams.resume(self.resting[index][place]);
-                let at = (workload.what.first)(&mut stream);
+                let at = self.chances[index].draw(place, &workload.what.first);
                 let works = workload.what.work.is_some();
-                self.resting[index][place] = stream.rest();
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);
             }
@@ -121,12 +118,9 @@ impl Director {
             }
             kind::WORK => {
                 let workload = &self.plan.workloads[index].what;
-                let Ok(place) = workload.hosts.binary_search(&host) else { return };
+                let Some(place) = host.place_in(&workload.hosts) else { return };
                 let Some(work) = &workload.work else { return };
-                let resting = &mut self.resting[index][place];
-                let mut stream = self.streams.resume(*resting);
-                let next = work(host, &mut stage, &mut stream);
-                *resting = stream.rest();
+                let next = self.chances[index].draw(place, |stream| work(host, &mut stage, stream));
                 let now = stage.now();
                 let payload = index as u32;
                 if let Some(back) = next.back {

@@ -67,6 +67,7 @@ impl Judge {
     }
 
     /// When [`Judge::look`] is due.
+    #[inline]
     pub(super) fn next_look(&self) -> SimTime {
         self.looks.first().map_or(SimTime::MAX, |&(at, _)| at)
     }

@@ -52,14 +52,15 @@ pub(super) fn count(
 ) {
     let (hit, counts) = (tally.counts)(answer);
     let ghost = !counts && answer == Answer::Ghost;
-    if !(counts || ghost) || tally.hosts.binary_search(&client).is_err() {
+    if !(counts || ghost) || client.place_in(&tally.hosts).is_none() {
         return;
     }
-    // A window is less than twice as long as it was asked for: those far before need no look.
-    let is_past = |from: SimTime| tally.window.is_some_and(|window| from + window * 2 < at);
-    let first = stretches.partition_point(|&(from, _)| is_past(from));
     let end = stretches.partition_point(|&(from, _)| from <= at);
-    for (&(_, until), counted) in stretches[first..end].iter().zip(&mut counted[first..end]) {
+    for (&(from, until), counted) in stretches[..end].iter().zip(&mut counted[..end]).rev() {
+        // A window is less than twice as long as it was asked for: those far before need no look.
+        if tally.window.is_some_and(|window| from + window * 2 < at) {
+            break;
+        }
         if at <= until {
             counted.hits += u64::from(hit);
             counted.all += u64::from(counts);

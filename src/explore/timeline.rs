@@ -61,7 +61,7 @@ impl Timeline {
                     _ => self.note(at, host, format!("moves from {old} to {new}")),
                 }
             }
-            What::Logged(LogEntry { id, words, name, peer, is_rare }) => {
+            What::Logged(LogEntry { id, words, name, peer, is_rare, is_told: false }) => {
                 let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.moments.is_some() {

@@ -21,8 +21,9 @@ mod own_names;
 pub mod wins_keys;
 pub mod world;
 
-use crate::base::{ByteRange, Digest, Machine, Now, Outbox, SimDuration, SimTime};
+use crate::base::{Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest};
 use crate::nbt::{NbtClient, NbtInput, NbtOutput};
+use crate::sim::cpu::Work;
 use crate::wins::{
     Admission, BackupReason, BurstGate, Observation, RecordState, StoreOp, StreamId, WinsInput,
     WinsOutput, WinsServer,
@@ -30,8 +31,7 @@ use crate::wins::{
 use crate::wire::Suffix;
 use crate::wire::name_service::{NamePacket, PORT};
 pub use install::{NbtInstall, WinsInstall};
-pub use own_names::Work;
-use own_names::{OwnNames, Reader};
+use own_names::{Addressee, refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// How long changes gather in memory before a lazy commit writes them. Not documented for Jet; chosen so
@@ -80,8 +80,8 @@ pub type Turned = (Option<RecordState>, Option<RecordState>);
 /// Lists that machines fill.
 #[derive(Debug, Default)]
 pub struct Scratch {
-    netbt: Outbox<NbtOutput>,
-    wins: Outbox<WinsOutput>,
+    netbt: SpareOutbox<NbtOutput>,
+    wins: SpareOutbox<WinsOutput>,
 }
 
 /// Answers that wait for one commit.
@@ -104,8 +104,6 @@ struct Server {
     wins: WinsServer,
     /// Where it is reached.
     address: Ipv4Addr,
-    /// What NetBT holds at the same address.
-    own: OwnNames,
     /// Store operations handed over since the start, and how many are durable.
     handed: u64,
     durable: u64,
@@ -141,7 +139,6 @@ impl NameHost {
     pub fn install(&mut self, wins: WinsServer) {
         self.server = Some(Box::new(Server {
             address: wins.core().own.address(),
-            own: OwnNames::new(self.netbt.as_ref()),
             wins,
             handed: 0,
             durable: 0,
@@ -184,6 +181,7 @@ impl NameHost {
     }
 
     /// Whether operations were handed over that no commit has taken.
+    #[inline]
     pub fn is_dirty(&self) -> bool {
         let dirty = |s: &Server| s.handed > s.in_flight.unwrap_or(s.durable);
         self.server.as_deref().is_some_and(dirty)
@@ -201,10 +199,11 @@ impl NameHost {
     }
 
     /// The earliest deadline, if any.
+    #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
         let netbt = self.netbt.as_ref().and_then(Machine::next_deadline);
         let wins = self.server.as_ref().and_then(|server| server.wins.next_deadline());
-        netbt.into_iter().chain(wins).min()
+        earliest(&[netbt, wins])
     }
 }
 
@@ -221,40 +220,40 @@ impl NameHost {
         now: Now,
         fx: &mut impl Effects,
     ) -> Option<Work> {
-        let Some(server) = &mut self.server else {
-            self.tell_netbt(NbtInput::Datagram { from, broadcast: false, bytes }, now, fx);
+        let for_netbt = || NbtInput::Datagram { from, broadcast: false, bytes };
+        let Some(server) = &self.server else {
+            self.tell_netbt(for_netbt(), now, fx);
             return None;
         };
-        let work = match server.own.reader_of(bytes) {
-            Reader::Server(work) => work,
-            Reader::Host => {
+        let work = match Addressee::of(bytes, self.netbt.as_ref()) {
+            Addressee::Server(work) => work,
+            Addressee::Host => {
                 fx.host_answered();
-                self.tell_netbt(NbtInput::Datagram { from, broadcast: false, bytes }, now, fx);
+                self.tell_netbt(for_netbt(), now, fx);
                 return None;
             }
-            Reader::Answer => {
-                self.tell_netbt(NbtInput::Datagram { from, broadcast: false, bytes }, now, fx);
-                self.tell_wins(WinsInput::Datagram { from, bytes }, now, fx);
+            Addressee::Answer => {
+                if let Ok(packet) = &NamePacket::decode(bytes) {
+                    self.tell_netbt(NbtInput::Decoded { from, packet }, now, fx);
+                    self.tell_wins(WinsInput::Decoded { from, packet }, now, fx);
+                } else {
+                    // Only the server minds what cannot be read.
+                    self.serve(from, bytes, now, fx);
+                }
                 return None;
             }
             // The fault of Q162696: the host's own NetBT obeys a release that only the server should read.
-            Reader::Claim(Work::Release)
-                if server.wins.core().profile.release_1d_reaches_netbt && is_about_1d(bytes) =>
+            Addressee::Claim(Work::Release, held)
+                if server.wins.core().profile.release_1d_reaches_netbt
+                    && held.name.suffix() == Suffix::LOCAL_MASTER =>
             {
-                self.tell_netbt(NbtInput::Datagram { from, broadcast: false, bytes }, now, fx);
+                self.tell_netbt(for_netbt(), now, fx);
                 Work::Release
             }
-            Reader::Claim(work) => {
-                let address = server.address;
-                let mut out = std::mem::take(&mut fx.scratch().netbt);
-                let refusal = server.own.refusal(bytes, address, &mut out);
-                if let Some(refusal) = refusal {
+            Addressee::Claim(work, held) => {
+                if let Some(refusal) = refusal(bytes, held, server.address) {
                     fx.host_defended();
-                    self.leave(from, out.bytes(refusal), fx);
-                }
-                out.clear();
-                fx.scratch().netbt = out;
-                if refusal.is_some() {
+                    self.leave(from, &refusal, fx);
                     return None;
                 }
                 work
@@ -315,14 +314,14 @@ impl NameHost {
         if let Some(netbt) = &mut self.netbt
             && due(netbt.next_deadline())
         {
-            let mut out = std::mem::take(&mut fx.scratch().netbt);
+            let mut out = fx.scratch().netbt.take();
             netbt.on_deadline(now, &mut out);
             self.netbt_outputs(out, fx);
         }
         if let Some(server) = &mut self.server
             && due(server.wins.next_deadline())
         {
-            let mut out = std::mem::take(&mut fx.scratch().wins);
+            let mut out = fx.scratch().wins.take();
             server.wins.on_deadline(now, &mut out);
             self.wins_outputs(out, fx);
         }
@@ -345,8 +344,7 @@ impl NameHost {
         let Some(server) = &mut self.server else { return };
         let Some(ticket) = server.in_flight.take() else { return };
         server.durable = ticket;
-        let mut held = std::mem::take(&mut server.waiting);
-        std::mem::swap(&mut server.waiting, &mut server.spare);
+        let mut held = std::mem::replace(&mut server.waiting, std::mem::take(&mut server.spare));
         if next {
             self.commit();
         }
@@ -368,53 +366,50 @@ impl NameHost {
 /// The machines.
 impl NameHost {
     /// Gives NetBT an input, if the host has one.
+    #[inline]
     pub fn tell_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         self.netbt_hears(input, now, fx);
         self.talk_inside(now, fx);
     }
 
     /// Gives the server an input, if it runs.
+    #[inline]
     pub fn tell_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         self.wins_hears(input, now, fx);
         self.talk_inside(now, fx);
     }
 
+    #[inline]
     fn netbt_hears(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(netbt) = &mut self.netbt else { return };
-        let mut out = std::mem::take(&mut fx.scratch().netbt);
+        let mut out = fx.scratch().netbt.take();
         netbt.handle(input, now, &mut out);
         self.netbt_outputs(out, fx);
     }
 
+    #[inline]
     fn wins_hears(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
-        let mut out = std::mem::take(&mut fx.scratch().wins);
+        let mut out = fx.scratch().wins.take();
         server.wins.handle(input, now, &mut out);
         self.wins_outputs(out, fx);
     }
 
-    fn netbt_outputs(&mut self, mut out: Outbox<NbtOutput>, fx: &mut impl Effects) {
+    fn netbt_outputs(&mut self, out: Box<Outbox<NbtOutput>>, fx: &mut impl Effects) {
         for item in &out.items {
-            if let Some(server) = &mut self.server {
-                match *item {
-                    NbtOutput::Send { to, bytes }
-                        if to == SocketAddrV4::new(server.address, PORT) =>
-                    {
-                        server.inside.push(Inside::ToServer(out.bytes(bytes).to_vec()));
-                        continue;
-                    }
-                    NbtOutput::Send { to, bytes } => server.fold(0, 0, to, out.bytes(bytes)),
-                    NbtOutput::NameState { .. } => server.own.read(self.netbt.as_ref()),
-                    _ => {}
+            if let (Some(server), &NbtOutput::Send { to, bytes }) = (&mut self.server, item) {
+                if to == SocketAddrV4::new(server.address, PORT) {
+                    server.inside.push(Inside::ToServer(out.bytes(bytes).to_vec()));
+                    continue;
                 }
+                server.fold(0, 0, to, out.bytes(bytes));
             }
             fx.netbt(item, &out);
         }
-        out.clear();
-        fx.scratch().netbt = out;
+        fx.scratch().netbt.put_back(out);
     }
 
-    fn wins_outputs(&mut self, mut out: Outbox<WinsOutput>, fx: &mut impl Effects) {
+    fn wins_outputs(&mut self, out: Box<Outbox<WinsOutput>>, fx: &mut impl Effects) {
         for (i, item) in out.items.iter().enumerate() {
             let Some(server) = &mut self.server else { break };
             match *item {
@@ -456,8 +451,7 @@ impl NameHost {
                 }
             }
         }
-        out.clear();
-        fx.scratch().wins = out;
+        fx.scratch().wins.put_back(out);
     }
 
     /// A datagram of the server: to the host beside it, or out.
@@ -477,6 +471,7 @@ impl NameHost {
     }
 
     /// Hands over what the host and its server have to say to each other, until both are silent.
+    #[inline]
     fn talk_inside(&mut self, now: Now, fx: &mut impl Effects) {
         while let Some(server) = &mut self.server
             && !server.inside.is_empty()
@@ -508,6 +503,7 @@ impl Server {
         held.answers.push((to, held.bytes.len()));
     }
 
+    #[inline]
     fn fold(&mut self, what: u64, number: u64, to: SocketAddrV4, bytes: &[u8]) {
         if let Some(digest) = &mut self.digest {
             digest.fold(what << 32 | number);
@@ -517,32 +513,20 @@ impl Server {
     }
 
     fn fold_store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        if self.digest.is_none() {
-            return;
-        }
-        let bytes = |range: ByteRange| out.bytes(range);
-        match *op {
-            StoreOp::Put { record } => self.fold(4, 0, NOBODY, bytes(record)),
-            StoreOp::Delete { key } => self.fold(5, 0, NOBODY, bytes(key)),
+        let (what, owner, bytes): (u64, u32, &[u8]) = match *op {
+            StoreOp::Put { record } => (4, 0, out.bytes(record)),
+            StoreOp::Delete { key } => (5, 0, out.bytes(key)),
             StoreOp::OwnerMaximum { owner, version } => {
-                self.fold(6, u64::from(owner.0.to_bits()), NOBODY, &version.0.to_be_bytes());
+                (6, owner.0.into(), &version.0.to_be_bytes())
             }
-            StoreOp::ForgetOwner { owner } => {
-                self.fold(7, u64::from(owner.0.to_bits()), NOBODY, &[]);
-            }
-            StoreOp::ReserveVersions { upto } => {
-                self.fold(8, 0, NOBODY, &upto.0.to_be_bytes());
-            }
-        }
+            StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
+            StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
+        };
+        self.fold(what, owner.into(), NOBODY, bytes);
     }
 }
 
 /// Whether a packet that was composed here is a request.
 pub fn is_request(bytes: &[u8]) -> bool {
     bytes.get(2).is_some_and(|flags| flags & 0x80 == 0)
-}
-
-fn is_about_1d(bytes: &[u8]) -> bool {
-    let packet = NamePacket::decode(bytes).ok();
-    packet.is_some_and(|p| p.name().is_some_and(|(name, _)| name.suffix() == Suffix::LOCAL_MASTER))
 }

@@ -1,6 +1,6 @@
 //! The cache of remote names: answers of the last ten minutes (Q236901).
 //!
-//! Entries leave when they are looked up too late, when room is needed, or when the cache is purged, so
+//! Entries leave when another comes and they have expired or room is needed, or when the cache is purged, so
 //! the cache has no deadline of its own. No negative answers are kept.
 
 use crate::base::SimTime;
@@ -15,7 +15,7 @@ pub(super) struct CacheEntry {
     pub group: bool,
     pub first: Ipv4Addr,
     /// The addresses behind the first; most names have one.
-    pub more: Option<Box<[Ipv4Addr]>>,
+    pub more: Box<[Ipv4Addr]>,
 }
 
 /// Remembered answers in order of their names.
@@ -26,17 +26,14 @@ pub(super) struct Cache {
 
 impl Cache {
     /// The entry for `name`, unless it has expired.
-    pub fn get(&mut self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
+    pub fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
         let index = self.entries.binary_search_by(|entry| entry.name.cmp(name)).ok()?;
-        if self.entries[index].expires <= now {
-            self.entries.remove(index);
-            return None;
-        }
-        Some(&self.entries[index])
+        Some(&self.entries[index]).filter(|entry| now < entry.expires)
     }
 
     /// Remembers an answer, in place of the one that would expire first if `capacity` are there.
-    pub fn put(&mut self, entry: CacheEntry, capacity: u16) {
+    pub fn put(&mut self, entry: CacheEntry, capacity: u16, now: SimTime) {
+        self.entries.retain(|held| now < held.expires);
         match self.entries.binary_search_by(|held| held.name.cmp(&entry.name)) {
             Ok(index) => self.entries[index] = entry,
             Err(_) if capacity == 0 => {}
@@ -64,7 +61,7 @@ impl Cache {
 
     /// Heap memory in bytes.
     pub fn heap_bytes(&self) -> usize {
-        let more = |entry: &CacheEntry| entry.more.as_ref().map_or(0, |more| more.len() * 4);
+        let more = |entry: &CacheEntry| size_of_val(&*entry.more);
         self.entries.capacity() * size_of::<CacheEntry>()
             + self.entries.iter().map(more).sum::<usize>()
     }

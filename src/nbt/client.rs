@@ -4,12 +4,12 @@ use super::cache::Cache;
 use super::identity::{Identity, StartupName};
 use super::name_table::{AfterRelease, LocalName, Phase};
 use super::resolve::Query;
-use super::servers::{ServerChoice, at_least};
+use super::servers::{ServerChoice, at_least, patience};
 use super::types::{
     Answered, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
 use crate::base::{Machine, Now, Outbox, SimTime};
-use crate::wire::name_service::{NodeType, PORT};
+use crate::wire::name_service::{NamePacket, NodeType, PORT};
 use crate::wire::{NetbiosName, Suffix};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -32,6 +32,8 @@ pub struct NbtClient {
     pub(super) stray: u32,
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
+    /// The earliest timer, as [`NbtClient::act`] found it last.
+    next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
     life: Life,
@@ -99,6 +101,7 @@ impl NbtClient {
             choice: ServerChoice::new(),
             stray: 0,
             release_refresh_at: SimTime::ZERO,
+            next_due: SimTime::MAX,
             address,
             next_id: first_id,
             life: Life::Off,
@@ -226,14 +229,14 @@ impl NbtClient {
     }
 
     pub(super) fn broadcast(
-        &mut self,
+        &self,
         out: &mut Outbox<NbtOutput>,
-        write: impl Fn(&Self, Ipv4Addr, &mut Vec<u8>),
+        write: impl Fn(Ipv4Addr, &mut Vec<u8>),
     ) {
         // Every adapter speaks on its own subnet, and for its own address.
         for position in 0..=self.more_addresses.len() {
             let from = self.address_at(position);
-            let bytes = out.write(|buffer| write(self, from, buffer));
+            let bytes = out.write(|buffer| write(from, buffer));
             out.push(NbtOutput::Broadcast { from, bytes });
         }
     }
@@ -362,27 +365,6 @@ impl NbtClient {
         }
     }
 
-    fn change_address(
-        &mut self,
-        address: Ipv4Addr,
-        servers: &[Ipv4Addr],
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        if self.is_up() && self.config.profile.releases_on_address_change {
-            self.release_old_address(out);
-        }
-        self.address = address;
-        self.replace_servers(servers);
-        self.claim_anew(now, out);
-    }
-
-    fn configure(&mut self, config: Arc<NbtConfig>, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        self.config = config;
-        self.choice = ServerChoice::new();
-        self.claim_anew(now, out);
-    }
-
     /// All names are claimed again, with whom that is done now.
     fn claim_anew(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if !self.is_up() {
@@ -472,8 +454,10 @@ impl NbtClient {
 
     /// Does everything that is due. Every step moves the deadline it served past `now`, or removes it.
     fn act(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {
             if at > now {
+                self.next_due = at;
                 break;
             }
             match due {
@@ -490,26 +474,15 @@ impl NbtClient {
 
     /// The wait of a name for its phase ended.
     fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let profile = &self.config.profile;
-        let (server_tries, broadcast_tries) = (profile.server_tries, profile.broadcast_tries);
         let held = &self.names[index];
+        let (tries, _) = patience(&self.config.profile, !held.asks_server());
         match held.phase {
             Phase::Idle => self.begin_due(index, now, out),
+            _ if held.tries < tries => self.send_request(index, now, out),
+            Phase::ClaimBroadcast => self.claimed_by_broadcast(index, now, out),
+            Phase::ReleaseBroadcast => self.released(index, now, out),
             Phase::Claim | Phase::Refresh | Phase::Probe | Phase::Release => {
-                if held.tries < u16::from(server_tries) {
-                    self.send_to_server(index, now, out);
-                } else {
-                    self.server_failed(index, now, out);
-                }
-            }
-            Phase::ClaimBroadcast | Phase::ReleaseBroadcast => {
-                if held.tries < u16::from(broadcast_tries) {
-                    self.send_broadcast(index, now, out);
-                } else if held.phase == Phase::ClaimBroadcast {
-                    self.claimed_by_broadcast(index, now, out);
-                } else {
-                    self.released(index, now, out);
-                }
+                self.server_failed(index, now, out)
             }
         }
     }
@@ -551,8 +524,11 @@ impl Machine for NbtClient {
             NbtInput::Boot => self.boot(now, out),
             NbtInput::ShutDown => self.shut_down(now, out),
             NbtInput::Datagram { from, broadcast, bytes } => {
-                self.receive(from, broadcast, bytes, now, out);
+                if let Ok(packet) = &NamePacket::decode(bytes) {
+                    self.receive(from, broadcast, packet, now, out);
+                }
             }
+            NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
             NbtInput::Resolve { request, name } => self.resolve(request, name, now, out),
             NbtInput::AddName { name, kind } => {
                 self.add_name(StartupName { name, kind, service: 0, user: false }, now, out);
@@ -565,10 +541,18 @@ impl Machine for NbtClient {
             }
             NbtInput::LogOff => self.release_where(now, out, |held| held.of_user),
             NbtInput::AddressChanged { address, servers } => {
-                self.change_address(address, servers, now, out);
+                if self.is_up() && self.config.profile.releases_on_address_change {
+                    self.release_old_address(out);
+                }
+                self.address = address;
+                self.replace_servers(servers);
+                self.claim_anew(now, out);
             }
             NbtInput::SetServers { servers } => self.set_servers(servers, now, out),
-            NbtInput::Configure { config } => self.configure(config, now, out),
+            NbtInput::Configure { config } => {
+                (self.config, self.choice) = (config, ServerChoice::new());
+                self.claim_anew(now, out);
+            }
             NbtInput::Purge => self.cache.purge(),
             NbtInput::ReleaseRefresh => self.release_refresh(now, out),
         }
@@ -579,7 +563,8 @@ impl Machine for NbtClient {
         self.act(now.time, out);
     }
 
+    #[inline]
     fn next_deadline(&self) -> Option<SimTime> {
-        self.first_due().map(|(at, _)| at)
+        (self.next_due != SimTime::MAX).then_some(self.next_due)
     }
 }

@@ -50,7 +50,12 @@ impl NbtClient {
             Opcode::Release => {
                 let group = packet.additional.as_ref().and_then(|record| record.entries().next());
                 let group = group.is_some_and(|entry| entry.flags.is_group());
-                self.obey_release(name, group, *from.ip(), out);
+                // Members of a group come and go.
+                if let Some(index) =
+                    self.find(name).filter(|&i| !group && !self.names[i].is_group())
+                {
+                    self.obey_demand(index, *from.ip(), out);
+                }
             }
             _ => {}
         }
@@ -70,21 +75,13 @@ impl NbtClient {
         if let Some(index) = self.find(name).filter(|&index| self.names[index].is_held()) {
             let flags = self.flags_of(index);
             let entry = |&address: &Ipv4Addr| NbEntry { flags, address };
-            if self.more_addresses.is_empty() || flags.is_group() {
-                let entries = [entry(&self.address)];
-                self.reply(from, out, |buffer| {
-                    compose::query_answer(question, asked, Responder::EndNode, 0, &entries, buffer);
-                });
-            } else {
-                let all = std::iter::once(&self.address).chain(self.more_addresses.iter());
-                let entries: Vec<NbEntry> = all.map(entry).collect();
-                self.reply(from, out, |buffer| {
-                    compose::query_answer(question, asked, Responder::EndNode, 0, &entries, buffer);
-                });
-            }
-        } else if broadcast {
-            return;
-        } else {
+            let more = self.more_addresses.iter().filter(|_| !flags.is_group());
+            let entries: Vec<NbEntry> =
+                [&self.address].into_iter().chain(more).map(entry).collect();
+            self.reply(from, out, |buffer| {
+                compose::query_answer(question, asked, Responder::EndNode, 0, &entries, buffer);
+            });
+        } else if !broadcast {
             let ((id, request), scope) = (asked, &question.scope);
             self.reply(from, out, |buffer| {
                 let (who, code) = (Responder::EndNode, Rcode::NameError);
@@ -117,20 +114,6 @@ impl NbtClient {
         self.reply(from, out, |buffer| {
             compose::registration_response(id, Rcode::Active, name, scope, 0, entry, buffer);
         });
-    }
-
-    /// A release demand of another host for a name held here. Members of a group come and go.
-    fn obey_release(
-        &mut self,
-        name: &NetbiosName,
-        group: bool,
-        from: Ipv4Addr,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        let Some(index) = self.find(name) else { return };
-        if !group && !self.names[index].is_group() {
-            self.obey_demand(index, from, out);
-        }
     }
 
     /// Takes an unsolicited registration answer: a conflict demand (RFC 1002 4.2.8). False if it is none,

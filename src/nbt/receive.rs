@@ -1,7 +1,7 @@
 //! Datagrams: which request an answer belongs to, and what is no answer at all.
 //!
 //! An answer counts only if its transaction id, its name and its sender are those of an outstanding
-//! request. Everything else is counted and forgotten.
+//! request. Everything else is forgotten.
 
 use super::client::NbtClient;
 use super::name_table::Phase;
@@ -18,7 +18,7 @@ impl NbtClient {
         &mut self,
         source: SocketAddrV4,
         broadcast: bool,
-        bytes: &[u8],
+        packet: &NamePacket<'_>,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
@@ -26,9 +26,6 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
-        let Ok(packet) = NamePacket::decode(bytes) else {
-            return;
-        };
         // What comes from another port of the host is some program's beside it, and is answered.
         if self.has_address(from) && source.port() == PORT {
             // Its own broadcast comes back to it and means nothing. The answer of a name server on the same
@@ -38,7 +35,7 @@ impl NbtClient {
                 && let Some((&name, scope)) = packet.name()
                 && packet.is_about(&name, scope)
             {
-                self.receive_answer(&packet, &name, from, now, out);
+                self.receive_answer(packet, &name, from, now, out);
             }
             return;
         }
@@ -54,11 +51,11 @@ impl NbtClient {
             return;
         }
         if !packet.flags.is_response() {
-            self.receive_request(&packet, &name, source, broadcast, out);
+            self.receive_request(packet, &name, source, broadcast, out);
         } else if broadcast {
-            self.receive_demand(&packet, &name, from, out);
-        } else if !self.receive_answer(&packet, &name, from, now, out)
-            && !self.receive_demand(&packet, &name, from, out)
+            self.receive_demand(packet, &name, from, out);
+        } else if !self.receive_answer(packet, &name, from, now, out)
+            && !self.receive_demand(packet, &name, from, out)
         {
             self.stray += 1;
         }

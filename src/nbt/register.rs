@@ -6,7 +6,7 @@
 use super::client::NbtClient;
 use super::name_table::{Phase, TTL_FOREVER};
 use super::profile::ReturnRule;
-use super::servers::{Standing, at_least};
+use super::servers::{Standing, patience};
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::name_service::compose::{self, Claim};
@@ -36,23 +36,13 @@ impl NbtClient {
         held.claim_again = false;
         held.failed = false;
         held.address = 0;
-        let held_by_broadcast = held.state == NameState::Registered { by: Registrar::Broadcast };
-        match self.node_type() {
-            NodeType::P | NodeType::H if can_ask => {
-                self.ask_server(index, Phase::Claim, self.choice.current, now, out);
-            }
-            NodeType::P => self.retry_later(index, now),
-            NodeType::H => self.claim_unheard(index, now, out),
-            NodeType::M if held_by_broadcast => {
-                if can_ask {
-                    self.ask_server(index, Phase::Claim, self.choice.current, now, out);
-                } else {
-                    self.retry_later(index, now);
-                }
-            }
-            NodeType::B | NodeType::M => {
+        match (held.is_by_broadcast(), self.node_type()) {
+            (_, NodeType::B) | (false, NodeType::M) => {
                 self.begin_broadcast(index, Phase::ClaimBroadcast, now, out)
             }
+            _ if can_ask => self.ask_server(index, Phase::Claim, self.choice.current, now, out),
+            (_, NodeType::H) => self.claim_unheard(index, now, out),
+            (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
         }
     }
 
@@ -61,8 +51,7 @@ impl NbtClient {
         let until = now + self.config.profile.retry_wait(self.granted) / 2;
         for index in 0..self.names.len() {
             let held = &self.names[index];
-            let by_broadcast = held.state == NameState::Registered { by: Registrar::Broadcast };
-            if by_broadcast && held.phase == Phase::Idle && held.timer <= until {
+            if held.is_by_broadcast() && held.phase == Phase::Idle && held.timer <= until {
                 self.begin_claim(index, now, out);
             }
         }
@@ -70,9 +59,7 @@ impl NbtClient {
 
     /// An H node found no server for a claim: the subnet decides.
     fn claim_unheard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let state = self.names[index].state;
-        let held_by_broadcast = state == NameState::Registered { by: Registrar::Broadcast };
-        if held_by_broadcast && !self.config.profile.repeats_broadcast_claim {
+        if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
         } else {
             self.begin_broadcast(index, Phase::ClaimBroadcast, now, out);
@@ -94,40 +81,43 @@ impl NbtClient {
         self.turn_to(index, server, now, out);
     }
 
-    /// Sends the outstanding request to another server, or about another address.
-    fn turn_to(&mut self, index: usize, server: u8, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    /// Sends the request anew: in another phase, to another server, or about another address.
+    pub(super) fn turn_to(
+        &mut self,
+        index: usize,
+        server: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
         let id = self.new_id();
         let held = &mut self.names[index];
         held.id = id;
         held.server = server;
         held.tries = 0;
-        self.send_to_server(index, now, out);
+        self.send_request(index, now, out);
     }
 
-    /// Sends the request of the name's phase to its server, once more or for the first time.
-    pub(super) fn send_to_server(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        let wait = at_least(self.config.profile.server_timeout);
-        let held = &mut self.names[index];
+    /// Sends the request of the name's phase, once more or for the first time.
+    pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
-        held.timer = now + wait;
-        let (phase, unique) = (held.phase, !held.is_group());
-        let server = self.server_list()[usize::from(self.names[index].server)];
-        let claim = self.claim_of(index, self.address_at(self.names[index].address.into()), false);
-        let multihomed = unique && !self.more_addresses.is_empty();
-        let opcode_9 = self.config.profile.refresh_opcode_9;
-        self.send(server, out, |buffer| match phase {
-            Phase::Release => compose::release(&Claim { ttl: 0, ..claim }, buffer),
-            Phase::Refresh | Phase::Probe if opcode_9 => compose::refresh_alternate(&claim, buffer),
-            Phase::Refresh | Phase::Probe => compose::refresh(&claim, buffer),
+        held.timer = now + patience(profile, !held.asks_server()).1;
+        let held = &self.names[index];
+        let multihomed = !held.is_group() && !self.more_addresses.is_empty();
+        let write = match held.phase {
+            Phase::Release | Phase::ReleaseBroadcast => release,
+            Phase::Refresh | Phase::Probe if profile.refresh_opcode_9 => compose::refresh_alternate,
+            Phase::Refresh | Phase::Probe => compose::refresh,
             // MS-NBTE 3.1.4.1: unique names of a multihomed host, one address a packet.
-            _ if multihomed => compose::multihomed_registration(&claim, buffer),
-            _ => compose::registration(&claim, buffer),
-        });
+            Phase::Claim if multihomed => compose::multihomed_registration,
+            Phase::Claim | Phase::ClaimBroadcast | Phase::Idle => compose::registration,
+        };
+        if held.asks_server() {
+            let claim = self.claim_of(index, self.address_at(held.address.into()), false);
+            self.send(self.server_list()[usize::from(held.server)], out, |to| write(&claim, to));
+        } else {
+            self.broadcast(out, |from, to| write(&self.claim_of(index, from, true), to));
+        }
     }
 
     /// Begins a broadcast claim or release.
@@ -138,34 +128,9 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let id = self.new_id();
-        let held = &mut self.names[index];
-        held.phase = phase;
-        held.id = id;
-        held.tries = 0;
-        held.address = 0;
-        self.send_broadcast(index, now, out);
-    }
-
-    /// Broadcasts the request of the name's phase, once more or for the first time.
-    pub(super) fn send_broadcast(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        let wait = at_least(self.config.profile.broadcast_timeout);
-        let held = &mut self.names[index];
-        held.tries += 1;
-        held.timer = now + wait;
-        let phase = held.phase;
-        self.broadcast(out, |client, from, buffer| {
-            let claim = client.claim_of(index, from, true);
-            match phase {
-                Phase::ReleaseBroadcast => compose::release(&Claim { ttl: 0, ..claim }, buffer),
-                _ => compose::registration(&claim, buffer),
-            }
-        });
+        self.names[index].address = 0;
+        self.names[index].phase = phase;
+        self.turn_to(index, self.names[index].server, now, out);
     }
 
     /// What a packet about this name says.
@@ -194,7 +159,7 @@ impl NbtClient {
         let held = &mut self.names[index];
         match held.phase {
             Phase::Probe => self.set_refresh_timer(index),
-            Phase::Release => self.release_unanswered(index, now, out),
+            Phase::Release => self.release_answered(index, false, now, out),
             Phase::Refresh if one_server_only => self.refresh_failed(index, now, out),
             _ if held.turns + 1 < count => {
                 held.turns += 1;
@@ -228,8 +193,8 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         if self.config.profile.overwrite_demand {
-            self.broadcast(out, |client, from, buffer| {
-                compose::overwrite(&client.claim_of(index, from, true), buffer);
+            self.broadcast(out, |from, buffer| {
+                compose::overwrite(&self.claim_of(index, from, true), buffer);
             });
         }
         self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
@@ -357,4 +322,9 @@ impl NbtClient {
         let asked = SimDuration::from_secs(u64::from(seconds));
         asked.max(self.config.profile.server_timeout).min(self.config.profile.wack_max)
     }
+}
+
+/// A release asks for no time to live.
+pub(super) fn release(claim: &Claim<'_>, buffer: &mut Vec<u8>) {
+    compose::release(&Claim { ttl: 0, ..*claim }, buffer);
 }

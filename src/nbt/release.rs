@@ -4,10 +4,10 @@
 
 use super::client::NbtClient;
 use super::name_table::{AfterRelease, Phase};
+use super::register::release;
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimTime};
 use crate::wire::name_service::NodeType;
-use crate::wire::name_service::compose::{self, Claim};
 
 impl NbtClient {
     /// Begins the release of a name. A name nobody may know of goes at once.
@@ -19,11 +19,10 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let held = &mut self.names[index];
+        held.after_release = after;
         if held.is_leaving() {
-            held.after_release = after;
             return;
         }
-        held.after_release = after;
         held.claim_again = false;
         held.failed = false;
         held.address = 0;
@@ -55,10 +54,7 @@ impl NbtClient {
             NodeType::P => self.released(index, now, out),
             NodeType::M if can_ask => {
                 // Both ways: one demand on the subnet, then the request at the server.
-                self.broadcast(out, |client, from, buffer| {
-                    let claim = client.claim_of(index, from, true);
-                    compose::release(&Claim { ttl: 0, ..claim }, buffer);
-                });
+                self.broadcast(out, |from, to| release(&self.claim_of(index, from, true), to));
                 self.ask_server(index, Phase::Release, server, now, out);
             }
             NodeType::B | NodeType::M | NodeType::H => {
@@ -67,17 +63,7 @@ impl NbtClient {
         }
     }
 
-    /// The server kept silent about a release.
-    pub(super) fn release_unanswered(
-        &mut self,
-        index: usize,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        self.release_answered(index, false, now, out);
-    }
-
-    /// The server took (`accepted`) or refused a release.
+    /// The server took a release (`accepted`), or refused it or kept silent.
     pub(super) fn release_answered(
         &mut self,
         index: usize,
@@ -89,14 +75,11 @@ impl NbtClient {
         let held = &mut self.names[index];
         if accepted && !held.is_group() && usize::from(held.address) < self.more_addresses.len() {
             held.address += 1;
-            let (server, turns) = (held.server, held.turns);
-            self.ask_server(index, Phase::Release, server, now, out);
-            self.names[index].turns = turns;
+            self.turn_to(index, self.names[index].server, now, out);
         } else if held.after_release == AfterRelease::ClaimAgain && held.turns + 1 < count {
-            let (server, turns) = ((held.server + 1) % count, held.turns + 1);
+            held.turns += 1;
             held.address = 0;
-            self.ask_server(index, Phase::Release, server, now, out);
-            self.names[index].turns = turns;
+            self.turn_to(index, (self.names[index].server + 1) % count, now, out);
         } else if !accepted
             && held.after_release == AfterRelease::Remove
             && self.node_type() == NodeType::H
@@ -136,7 +119,7 @@ impl NbtClient {
             }
             self.names[index].id = self.new_id();
             let claim = self.claim_of(index, self.address, false);
-            self.send(server, out, |buffer| compose::release(&Claim { ttl: 0, ..claim }, buffer));
+            self.send(server, out, |buffer| release(&claim, buffer));
         }
     }
 }

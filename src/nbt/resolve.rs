@@ -3,7 +3,7 @@
 
 use super::cache::CacheEntry;
 use super::client::NbtClient;
-use super::servers::{Standing, at_least};
+use super::servers::{Standing, patience};
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
 use crate::wire::NetbiosName;
@@ -81,17 +81,11 @@ impl NbtClient {
             timer: SimTime::MAX,
             started: now,
         };
-        if !self.is_running() {
-            out.push(query.answer(Resolution::NotFound, Answered::Nobody));
-            return;
-        }
-        if let Some((resolution, source)) = self.known(&name, now, out) {
-            out.push(query.answer(resolution, source));
-            return;
-        }
-        if self.queries.len() >= QUERIES_MAX {
-            out.push(query.answer(Resolution::NotFound, Answered::Nobody));
-            return;
+        let nobody = (Resolution::NotFound, Answered::Nobody);
+        let known = if self.is_running() { self.known(&name, now, out) } else { Some(nobody) };
+        let is_full = self.queries.len() >= QUERIES_MAX;
+        if let Some((resolution, source)) = known.or(is_full.then_some(nobody)) {
+            return out.push(query.answer(resolution, source));
         }
         let leads = !self.queries.iter().any(|other| other.name == name);
         if leads {
@@ -112,23 +106,16 @@ impl NbtClient {
     ) -> Option<(Resolution, Answered)> {
         let own = |index: &usize| self.names[*index].is_held() && !self.names[*index].is_group();
         if self.find(name).filter(own).is_some() {
-            let (first, more) = (self.address, &self.more_addresses);
-            let count = (1 + more.len()).min(ADDRESSES_MAX) as u8;
-            let addresses = out.write(|buffer| write_addresses(first, more, buffer));
-            let found = Resolution::Found { first, count, addresses, group: false };
-            return Some((found, Answered::Local));
+            return Some((found(self.address, &self.more_addresses, false, out), Answered::Local));
         }
         let entry = self.cache.get(name, now)?;
-        let more = entry.more.as_deref().unwrap_or_default();
-        let (first, group, count) = (entry.first, entry.group, (1 + more.len()) as u8);
-        let addresses = out.write(|buffer| write_addresses(first, more, buffer));
-        Some((Resolution::Found { first, count, addresses, group }, Answered::Cache))
+        Some((found(entry.first, &entry.more, entry.group, out), Answered::Cache))
     }
 
     /// Sends a query on its way from the beginning.
     fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         match self.node_type() {
-            NodeType::B | NodeType::M => self.broadcast_query(index, now, out),
+            NodeType::B | NodeType::M => self.ask(index, None, now, out),
             NodeType::P | NodeType::H => self.query_servers(index, now, out),
         }
     }
@@ -137,76 +124,48 @@ impl NbtClient {
         if self.can_ask(now) {
             self.queries[index].turns = 0;
             self.queries[index].asked = true;
-            self.query_server(index, self.choice.current, now, out);
+            self.ask(index, Some(self.choice.current), now, out);
         } else {
             self.servers_are_through(index, now, out);
         }
     }
 
-    fn query_server(
-        &mut self,
-        index: usize,
-        server: u8,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
+    /// Begins a request at a server, or else on the subnet.
+    fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let id = self.new_id();
         let query = &mut self.queries[index];
-        query.phase = QueryPhase::Ask;
+        query.phase = server.map_or(QueryPhase::Broadcast, |_| QueryPhase::Ask);
         query.id = id;
-        query.server = server;
+        query.server = server.unwrap_or(query.server);
         query.tries = 0;
         self.send_query(index, now, out);
     }
 
     fn send_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let wait = at_least(self.config.profile.server_timeout);
-        let query = &mut self.queries[index];
+        let (query, config) = (&mut self.queries[index], &self.config);
+        let to_all = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
-        query.timer = now + wait;
-        let (id, name, server) = (query.id, query.name, usize::from(query.server));
-        let (to, scope) = (self.server_list()[server], &self.config.scope);
-        self.send(to, out, |buffer| compose::query(id, &name, scope, false, buffer));
-    }
-
-    fn broadcast_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let id = self.new_id();
-        let query = &mut self.queries[index];
-        query.phase = QueryPhase::Broadcast;
-        query.id = id;
-        query.tries = 0;
-        self.send_broadcast_query(index, now, out);
-    }
-
-    fn send_broadcast_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let wait = at_least(self.config.profile.broadcast_timeout);
-        let query = &mut self.queries[index];
-        query.tries += 1;
-        query.timer = now + wait;
-        let (id, name) = (query.id, query.name);
-        self.broadcast(out, |client, _, buffer| {
-            compose::query(id, &name, &client.config.scope, true, buffer);
-        });
+        query.timer = now + patience(&config.profile, to_all).1;
+        let Query { id, name, server, .. } = *query;
+        let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
+        match to_all {
+            true => self.broadcast(out, |_, buffer| write(buffer)),
+            false => self.send(self.server_list()[usize::from(server)], out, write),
+        }
     }
 
     /// The wait of a query ended.
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let profile = &self.config.profile;
         let query = &self.queries[index];
+        let (tries, _) = patience(&self.config.profile, query.phase == QueryPhase::Broadcast);
+        let asks_next = self.node_type() == NodeType::M;
         match query.phase {
-            QueryPhase::Ask => {
-                if query.tries < u16::from(profile.server_tries) {
-                    self.send_query(index, now, out);
-                } else {
-                    self.query_unanswered(index, now, out);
-                }
-            }
             QueryPhase::Wait => self.query_next(index, now, out),
-            QueryPhase::Broadcast if query.tries < u16::from(profile.broadcast_tries) => {
-                self.send_broadcast_query(index, now, out);
-            }
-            QueryPhase::Broadcast => self.subnet_is_through(index, now, out),
             QueryPhase::Follow => self.queries[index].timer = SimTime::MAX,
+            _ if query.tries < tries => self.send_query(index, now, out),
+            QueryPhase::Ask => self.query_unanswered(index, now, out),
+            QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
+            QueryPhase::Broadcast => self.not_found(index, out),
         }
     }
 
@@ -233,7 +192,7 @@ impl NbtClient {
         if query.turns + 1 < count {
             query.turns += 1;
             let next = (query.server + 1) % count;
-            self.query_server(index, next, now, out);
+            self.ask(index, Some(next), now, out);
             return;
         }
         if !query.heard {
@@ -244,15 +203,7 @@ impl NbtClient {
 
     fn servers_are_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if self.node_type() == NodeType::H {
-            self.broadcast_query(index, now, out);
-        } else {
-            self.not_found(index, out);
-        }
-    }
-
-    fn subnet_is_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.node_type() == NodeType::M {
-            self.query_servers(index, now, out);
+            self.ask(index, None, now, out);
         } else {
             self.not_found(index, out);
         }
@@ -322,19 +273,13 @@ impl NbtClient {
             self.query_heard(index, now, out);
         }
         let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
-        let count = (1 + more.len()) as u8;
-        let addresses = out.write(|buffer| write_addresses(first.address, &more, buffer));
-        let entry = CacheEntry {
-            name: self.queries[index].name,
-            expires: now + self.config.profile.cache_life,
-            group: first.flags.is_group(),
-            first: first.address,
-            more: (!more.is_empty()).then_some(more),
-        };
-        let (first, group) = (entry.first, entry.group);
-        self.cache.put(entry, self.config.profile.cache_capacity);
+        let (group, first) = (first.flags.is_group(), first.address);
+        let resolution = found(first, &more, group, out);
+        let expires = now + self.config.profile.cache_life;
+        let entry = CacheEntry { name: self.queries[index].name, expires, group, first, more };
+        self.cache.put(entry, self.config.profile.cache_capacity, now);
         let source = if by_server { Answered::Wins(from) } else { Answered::Broadcast };
-        self.finish(index, Resolution::Found { first, count, addresses, group }, source, out);
+        self.finish(index, resolution, source, out);
     }
 
     /// A query's server said no.
@@ -371,8 +316,13 @@ impl NbtClient {
     }
 }
 
-fn write_addresses(first: Ipv4Addr, more: &[Ipv4Addr], buffer: &mut Vec<u8>) {
-    for address in std::iter::once(&first).chain(more).take(ADDRESSES_MAX) {
-        buffer.extend_from_slice(&address.octets());
-    }
+fn found(
+    first: Ipv4Addr,
+    more: &[Ipv4Addr],
+    group: bool,
+    out: &mut Outbox<NbtOutput>,
+) -> Resolution {
+    let all = std::iter::once(&first).chain(more).take(ADDRESSES_MAX);
+    let addresses = out.write(|buffer| all.for_each(|one| buffer.extend_from_slice(&one.octets())));
+    Resolution::Found { first, count: (1 + more.len()).min(ADDRESSES_MAX) as u8, addresses, group }
 }

@@ -4,7 +4,7 @@
 //! for the next refresh (Q247559, Q155501). Promised: the choice changes only when a server answers, or
 //! when the server in use falls silent on a query.
 
-use super::profile::ReturnRule;
+use super::profile::{NbtProfile, ReturnRule};
 use crate::base::{SimDuration, SimTime};
 
 /// Where the client stands with its servers.
@@ -61,12 +61,7 @@ impl ServerChoice {
     /// Puts another server in use.
     pub fn switch_to(&mut self, server: u8, rule: ReturnRule, now: SimTime) {
         self.current = server;
-        if server == 0 {
-            self.standing = Standing::Primary;
-            self.probe_at = SimTime::MAX;
-        } else {
-            self.begin_grace(rule, now);
-        }
+        self.begin_grace(if server == 0 { ReturnRule::Never } else { rule }, now);
     }
 
     /// Begins a row of probes, if the version probes at all.
@@ -109,6 +104,14 @@ impl ServerChoice {
     fn hold(&mut self) {
         self.standing = Standing::Hold;
         self.probe_at = SimTime::MAX;
+    }
+}
+
+/// How often a request is broadcast, or sent to a server, and how long each is waited for.
+pub(super) fn patience(profile: &NbtProfile, broadcast: bool) -> (u16, SimDuration) {
+    match broadcast {
+        true => (profile.broadcast_tries.into(), at_least(profile.broadcast_timeout)),
+        false => (profile.server_tries.into(), at_least(profile.server_timeout)),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::profile::NbtProfile;
 use crate::base::{ByteRange, SimTime};
-use crate::wire::name_service::NodeType;
+use crate::wire::name_service::{NamePacket, NodeType};
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -42,6 +42,13 @@ pub enum NbtInput<'a> {
         broadcast: bool,
         /// The payload.
         bytes: &'a [u8],
+    },
+    /// The same, not by broadcast, which the host has decoded because its name server reads it too.
+    Decoded {
+        /// Who sent it.
+        from: SocketAddrV4,
+        /// What it says.
+        packet: &'a NamePacket<'a>,
     },
     /// A program looks a name up.
     Resolve {

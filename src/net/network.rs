@@ -4,7 +4,7 @@ use super::address::{Prefix, PrefixTable};
 use super::capture::{Capture, Frame, Place};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, Verdict};
-use super::outage::{Carrier, Outages, Stranded};
+use super::outage::{Carrier, Outages};
 use super::packet::{Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets};
 use super::routes::{Hop, Routes};
 use super::rules::{Judged, Rule, RuleCounters, RuleId, Rules};
@@ -72,10 +72,9 @@ pub struct Network {
     /// One channel for each fixed delay.
     channels: BTreeMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
-    /// By host: packets that its dead interfaces stopped. Only as long as the last host that had some.
-    missed: Vec<u64>,
-    /// First interface of each host plus one, by actor.
-    first_interface: Vec<u32>,
+    /// By host: packets that its dead interfaces stopped.
+    missed: BTreeMap<ActorId, u64>,
+    /// Whether a host may have several interfaces: none has while they come in the order of their hosts.
     multihomed: bool,
     started: bool,
 }
@@ -101,8 +100,7 @@ impl Network {
             outages: Outages::default(),
             channels: BTreeMap::new(),
             capture: None,
-            missed: Vec::new(),
-            first_interface: Vec::new(),
+            missed: BTreeMap::new(),
             multihomed: false,
             started: false,
         }
@@ -213,15 +211,8 @@ impl Network {
             _ => on.take(address, id.0)?,
         }
         let address = u32::from(address);
+        self.multihomed |= self.interfaces.last().is_some_and(|last| host <= last.host);
         self.interfaces.push(Interface { subnet, address, host, up: true, attached: true });
-        let host = host.0 as usize;
-        if self.first_interface.len() <= host {
-            self.first_interface.resize(host + 1, 0);
-        }
-        match self.first_interface[host] {
-            0 => self.first_interface[host] = id.0 + 1,
-            _ => self.multihomed = true,
-        }
         Ok(id)
     }
 
@@ -418,16 +409,7 @@ impl Network {
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        if !self.rules.any_alive(now) {
-            return true;
-        }
-        let sender = &self.interfaces[slot.from.0 as usize];
-        let judged = Judged {
-            place: Place::Subnet(listener.subnet),
-            source: (sender.subnet, sender.host),
-            destination: (Some(listener.subnet), Some(listener.host)),
-        };
-        !self.rules.parts(&judged, now)
+        !self.rules.parts(&Judged::between(self.interfaces[slot.from.0 as usize], listener), now)
     }
 
     #[inline(always)]
@@ -436,8 +418,7 @@ impl Network {
             return self.drop_packet(index, DropCause::NoRoute);
         };
         let Some(router) = self.routes.first(here, there.0) else {
-            let at = Stranded::On(SubnetId(here));
-            self.outages.count_stranded(at, there, self.subnets.len());
+            self.outages.count_stranded(here as usize, there);
             return self.drop_packet(index, DropCause::NoRoute);
         };
         self.packets.slot_mut(index).subnet = there.0;
@@ -462,8 +443,7 @@ impl Network {
         let subnet = slot.subnet;
         match self.routes.next(router, subnet) {
             Hop::Unreachable => {
-                let at = Stranded::At(RouterId(router));
-                self.outages.count_stranded(at, SubnetId(subnet), self.subnets.len());
+                self.outages.count_stranded(self.subnets.len() + router as usize, SubnetId(subnet));
                 self.drop_packet(index, DropCause::NoRoute);
             }
             Hop::Deliver => {
@@ -476,13 +456,8 @@ impl Network {
                     self.drop_packet(index, DropCause::BroadcastRefused);
                 }
             }
-            Hop::Link { medium, router } => {
+            Hop::Router { medium, router } => {
                 let actor = self.routers[router.0 as usize].actor;
-                self.transmit(medium, index, Going::Router, router.0, actor, sched);
-            }
-            Hop::Via { subnet, router } => {
-                let actor = self.routers[router.0 as usize].actor;
-                let medium = self.subnets[subnet.0 as usize].medium;
                 self.transmit(medium, index, Going::Router, router.0, actor, sched);
             }
         }
@@ -522,8 +497,7 @@ impl Network {
             self.relay_onto(index, router.0, Some(subnet), sched);
             for l in 0..self.routers[router.0 as usize].links.len() {
                 let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
-                let side = usize::from(link.ends[0] != router);
-                let (medium, other) = (link.media[side], link.ends[1 - side]);
+                let (medium, other) = link.leaving(router);
                 let copy = self.packets.duplicate(index);
                 self.packets.slot_mut(copy).ttl -= 1;
                 let actor = self.routers[other.0 as usize].actor;
@@ -647,13 +621,8 @@ impl Network {
             let is_broadcast =
                 matches!(slot.going, Going::Subnet | Going::SubnetRelayed | Going::Relay);
             let subnet = Some(SubnetId(slot.subnet));
-            let holder = if is_broadcast {
-                None
-            } else {
-                self.subnets[slot.subnet as usize].holder(slot.destination)
-            };
-            let host =
-                holder.filter(|h| h & ROUTER_BIT == 0).map(|h| self.interfaces[h as usize].host);
+            let holder = self.holder_anywhere(slot.destination).filter(|_| !is_broadcast);
+            let host = holder.map(|holder| self.interfaces[holder as usize].host);
             let source = (sender.subnet, sender.host);
             // A broadcast inside a subnet is judged for each listener (`hears`).
             let concerned =
@@ -667,11 +636,7 @@ impl Network {
     /// A packet to or from a host whose interface is down.
     #[cold]
     fn miss(&mut self, host: ActorId) {
-        let place = host.0 as usize;
-        if self.missed.len() <= place {
-            self.missed.resize(place + 1, 0);
-        }
-        self.missed[place] += 1;
+        *self.missed.entry(host).or_default() += 1;
     }
 
     fn drop_packet(&mut self, index: u32, cause: DropCause) {
@@ -733,16 +698,8 @@ impl Network {
     /// the subnet or partition stands between them.
     pub fn reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
-        if a.subnet != b.subnet || !self.media[self.subnets[a.subnet.0 as usize].medium as usize].up
-        {
-            return false;
-        }
-        let judged = Judged {
-            place: Place::Subnet(a.subnet),
-            source: (a.subnet, a.host),
-            destination: (Some(b.subnet), Some(b.host)),
-        };
-        !self.rules.any_alive(now) || !self.rules.parts(&judged, now)
+        let is_up = self.media[self.subnets[a.subnet.0 as usize].medium as usize].up;
+        a.subnet == b.subnet && is_up && !self.rules.parts(&Judged::between(a, b), now)
     }
 
     /// Whether a packet from one interface to another can arrive now: both are up, what lies between them
@@ -752,15 +709,10 @@ impl Network {
         let is_up = |i: Interface| {
             i.is_live() && self.media[self.subnets[i.subnet.0 as usize].medium as usize].up
         };
-        let judged = Judged {
-            place: Place::Subnet(b.subnet),
-            source: (a.subnet, a.host),
-            destination: (Some(b.subnet), Some(b.host)),
-        };
         is_up(a)
             && is_up(b)
             && self.is_reachable(a.subnet, b.subnet)
-            && !self.rules.would_part(&judged, now)
+            && self.rules.parting(&Judged::between(a, b), now).is_none()
     }
 
     /// Adds a rule, which acts in its time by itself.
@@ -798,7 +750,7 @@ impl Network {
 
     /// Packets to or from a host that went no further because its interface was down.
     pub fn missed(&self, host: ActorId) -> u64 {
-        self.missed.get(host.0 as usize).copied().unwrap_or(0)
+        self.missed.get(&host).copied().unwrap_or(0)
     }
 
     /// Everything added up: hops, not packets end to end.
@@ -875,7 +827,6 @@ impl Network {
             + self.packets.bytes()
             + self.routes.bytes()
             + self.interfaces.capacity() * size_of::<Interface>()
-            + self.first_interface.capacity() * size_of::<u32>()
             + self.media.capacity() * size_of::<Medium>()
     }
 }

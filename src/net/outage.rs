@@ -7,6 +7,7 @@
 
 use super::medium::Medium;
 use super::topology::{Link, LinkId, Router, RouterId, Subnet, SubnetId};
+use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 
 /// What carries packets from subnet to subnet.
@@ -18,15 +19,6 @@ pub enum Carrier {
     Router(RouterId),
 }
 
-/// Where a packet finds no way on.
-#[derive(Copy, Clone, Debug)]
-pub(super) enum Stranded {
-    /// At its sender's subnet.
-    On(SubnetId),
-    /// At a router.
-    At(RouterId),
-}
-
 /// What is down, and what it has stopped.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Outages {
@@ -34,7 +26,7 @@ pub(super) struct Outages {
     down: Vec<Carrier>,
     /// With nothing down, with the first down, with the first two down ...: a number for each subnet and then
     /// each router, the same for those between which there is a way.
-    islands: Vec<Vec<u32>>,
+    islands: Vec<Vec<usize>>,
     stopped: BTreeMap<Carrier, u64>,
 }
 
@@ -62,14 +54,14 @@ impl Outages {
         let is_up = |medium: u32| media[medium as usize].up;
         for fallen in 0..=self.down.len() {
             let is_down = |carrier: Carrier| self.down[..fallen].contains(&carrier);
-            let mut island: Vec<u32> = (0..(subnets.len() + routers.len()) as u32).collect();
+            let mut island = UnionFind::new(subnets.len() + routers.len());
             for (r, router) in routers.iter().enumerate() {
                 if is_down(Carrier::Router(RouterId(r as u32))) {
                     continue;
                 }
                 for (subnet, _) in &router.attached {
                     if is_up(subnets[subnet.0 as usize].medium) {
-                        join(&mut island, subnets.len() + r, subnet.0 as usize);
+                        island.union(subnets.len() + r, subnet.0 as usize);
                     }
                 }
             }
@@ -78,11 +70,10 @@ impl Outages {
                 let mut parts = parts.into_iter().chain(link.ends.map(Carrier::Router));
                 if !parts.any(is_down) {
                     let [a, b] = link.ends.map(|end| subnets.len() + end.0 as usize);
-                    join(&mut island, a, b);
+                    island.union(a, b);
                 }
             }
-            let roots = (0..island.len()).map(|node| root(&mut island, node) as u32).collect();
-            self.islands.push(roots);
+            self.islands.push(island.into_labeling());
         }
     }
 
@@ -92,14 +83,10 @@ impl Outages {
         *self.stopped.entry(carrier).or_default() += 1;
     }
 
-    /// A packet finds no way to a subnet.
+    /// A packet finds no way to a subnet from `here`: a subnet or, counted behind those, a router.
     #[cold]
-    pub(super) fn count_stranded(&mut self, at: Stranded, to: SubnetId, subnets: usize) {
-        let here = match at {
-            Stranded::On(subnet) => subnet.0 as usize,
-            Stranded::At(router) => subnets + router.0 as usize,
-        };
-        let parted = |island: &Vec<u32>| island[here] != island[to.0 as usize];
+    pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
+        let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];
         // The first entry is without any outage: who is parted there was never joined.
         if let Some(last) = self.islands.iter().position(parted).and_then(|n| n.checked_sub(1)) {
             self.count(self.down[last]);
@@ -109,17 +96,4 @@ impl Outages {
     pub(super) fn stopped_by(&self, carrier: Carrier) -> u64 {
         self.stopped.get(&carrier).copied().unwrap_or(0)
     }
-}
-
-fn root(island: &mut [u32], mut node: usize) -> usize {
-    while island[node] as usize != node {
-        island[node] = island[island[node] as usize];
-        node = island[node] as usize;
-    }
-    node
-}
-
-fn join(island: &mut [u32], a: usize, b: usize) {
-    let (a, b) = (root(island, a), root(island, b));
-    island[a.max(b)] = a.min(b) as u32;
 }

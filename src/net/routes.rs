@@ -6,7 +6,7 @@
 //! gateway detection would teach them.
 
 use super::medium::Medium;
-use super::topology::{Link, Router, RouterId, Subnet, SubnetId};
+use super::topology::{Link, Router, RouterId, Subnet};
 use petgraph::algo::dijkstra;
 use petgraph::graph::{NodeIndex, UnGraph};
 
@@ -17,10 +17,8 @@ pub(super) enum Hop {
     Unreachable,
     /// Onto the destination's subnet.
     Deliver,
-    /// Over a medium of a link to the router at its other end.
-    Link { medium: u32, router: RouterId },
-    /// Over a subnet to another router on it.
-    Via { subnet: SubnetId, router: RouterId },
+    /// Over a link or a subnet to another router.
+    Router { medium: u32, router: RouterId },
 }
 
 /// All routes.
@@ -82,56 +80,25 @@ impl Routes {
                     .map(|(_, r)| r);
             }
             for (r, router) in routers.iter().enumerate().filter(|(_, router)| router.up) {
-                let hop =
-                    routes.hop(r, router, t, (subnets, routers, links), &is_up, &weight, &distance);
-                routes.next[r * count + t] = hop;
+                let over_subnets = router.attached.iter().filter_map(|&(s, _)| {
+                    let (s, medium) = (s.0 as usize, subnets[s.0 as usize].medium);
+                    // Back to ourselves: the way over this subnet is no shorter.
+                    let next = routes.first[s * count + t].filter(|next| next.0 as usize != r);
+                    let hop =
+                        if s == t { Hop::Deliver } else { Hop::Router { medium, router: next? } };
+                    Some((medium, distance(s)?, hop))
+                });
+                let over_links = router.links.iter().filter_map(|link| {
+                    let (medium, router) = links[link.0 as usize].leaving(RouterId(r as u32));
+                    let rest = distance(count + router.0 as usize)?;
+                    Some((medium, rest, Hop::Router { medium, router }))
+                });
+                let ways = over_subnets.chain(over_links).filter(|&(medium, ..)| is_up(medium));
+                let best = ways.min_by_key(|&(medium, rest, _)| weight(medium) + rest);
+                routes.next[r * count + t] = best.map_or(Hop::Unreachable, |(.., hop)| hop);
             }
         }
         routes
-    }
-
-    /// The best next hop of one router: over an attached subnet or over a link.
-    #[allow(clippy::too_many_arguments)]
-    fn hop(
-        &self,
-        r: usize,
-        router: &Router,
-        t: usize,
-        (subnets, routers, links): (&[Subnet], &[Router], &[Link]),
-        is_up: &dyn Fn(u32) -> bool,
-        weight: &dyn Fn(u32) -> u64,
-        distance: &dyn Fn(usize) -> Option<u64>,
-    ) -> Hop {
-        let mut best = (u64::MAX, Hop::Unreachable);
-        for &(s, _) in &router.attached {
-            let medium = subnets[s.0 as usize].medium;
-            let Some(d) = distance(s.0 as usize).filter(|_| is_up(medium)) else { continue };
-            let hop = if s.0 as usize == t {
-                Hop::Deliver
-            } else {
-                match self.first[s.0 as usize * self.subnets + t] {
-                    // Back to ourselves: the way over this subnet is no shorter.
-                    Some(next) if next.0 as usize != r => Hop::Via { subnet: s, router: next },
-                    _ => continue,
-                }
-            };
-            if d + weight(medium) < best.0 {
-                best = (d + weight(medium), hop);
-            }
-        }
-        for &l in &router.links {
-            let link = &links[l.0 as usize];
-            let side = usize::from(link.ends[0].0 as usize != r);
-            let other = link.ends[1 - side];
-            let usable = is_up(link.media[side]) && routers[other.0 as usize].up;
-            let reached = distance(self.subnets + other.0 as usize).filter(|_| usable);
-            let Some(d) = reached else { continue };
-            if d + weight(link.media[side]) < best.0 {
-                let medium = link.media[side];
-                best = (d + weight(medium), Hop::Link { medium, router: other });
-            }
-        }
-        best.1
     }
 
     /// Where a router sends packets for a subnet.

@@ -7,7 +7,7 @@
 use super::capture::Place;
 use super::counters::DropCause;
 use super::medium::Verdict;
-use super::topology::{LinkId, SubnetId};
+use super::topology::{Interface, LinkId, SubnetId};
 use crate::base::{ActorId, Odds, SimDuration, SimTime, Stream, Streams};
 
 /// A rule.
@@ -120,13 +120,32 @@ struct Entry {
 }
 
 /// All rules of a run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Rules {
     entries: Vec<Entry>,
     /// Rules alive now.
     alive: Vec<u32>,
     /// When `alive` must be looked at again.
     next_change: SimTime,
+}
+
+impl Judged {
+    /// One from an interface to another, where it arrives.
+    pub(super) fn between(from: Interface, to: Interface) -> Judged {
+        let destination = (Some(to.subnet), Some(to.host));
+        Judged { place: Place::Subnet(to.subnet), source: (from.subnet, from.host), destination }
+    }
+}
+
+impl RuleCounters {
+    fn count(&mut self, has_acted: bool, now: SimTime) {
+        self.judged += 1;
+        if has_acted {
+            self.acted += 1;
+            self.first.get_or_insert(now);
+            self.last = Some(now);
+        }
+    }
 }
 
 impl Members {
@@ -143,12 +162,6 @@ impl Members {
     fn has(&self, subnet: Option<SubnetId>, host: Option<ActorId>) -> bool {
         subnet.is_some_and(|s| self.subnets.contains(&s))
             || host.is_some_and(|h| self.hosts.contains(&h))
-    }
-}
-
-impl Default for Rules {
-    fn default() -> Self {
-        Rules { entries: Vec::new(), alive: Vec::new(), next_change: SimTime::MAX }
     }
 }
 
@@ -199,42 +212,23 @@ impl Rules {
     pub(super) fn judge(&mut self, packet: &Judged, now: SimTime, verdict: &mut Verdict) {
         for &i in &self.alive {
             let Entry { rule, counters, stream } = &mut self.entries[i as usize];
-            if !rule.effect.concerns(packet) {
-                continue;
-            }
-            counters.judged += 1;
-            if rule.effect.act(stream, verdict) {
-                counters.acted += 1;
-                counters.first.get_or_insert(now);
-                counters.last = Some(now);
-            }
-            if verdict.dropped.is_some() {
-                return;
+            if verdict.dropped.is_none() && rule.effect.concerns(packet) {
+                counters.count(rule.effect.act(stream, verdict), now);
             }
         }
     }
 
     /// Whether a partition keeps a broadcast from one listener.
     pub(super) fn parts(&mut self, packet: &Judged, now: SimTime) -> bool {
-        for &i in &self.alive {
-            let Entry { rule, counters, .. } = &mut self.entries[i as usize];
-            if matches!(rule.effect, RuleEffect::Partition { .. }) && rule.effect.concerns(packet) {
-                counters.judged += 1;
-                counters.acted += 1;
-                counters.first.get_or_insert(now);
-                counters.last = Some(now);
-                return true;
-            }
-        }
-        false
+        let parting = if self.any_alive(now) { self.parting(packet, now) } else { None };
+        parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
-    /// Whether a partition would stop a packet now.
-    pub(super) fn would_part(&self, packet: &Judged, now: SimTime) -> bool {
-        self.entries.iter().any(|Entry { rule, .. }| {
-            let acts = rule.begin <= now && now < rule.end;
+    /// The partition that would stop a packet now.
+    pub(super) fn parting(&self, packet: &Judged, now: SimTime) -> Option<usize> {
+        self.entries.iter().position(|Entry { rule, .. }| {
             let parts = matches!(rule.effect, RuleEffect::Partition { .. });
-            acts && parts && rule.effect.concerns(packet)
+            parts && (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
         })
     }
 }
@@ -270,34 +264,19 @@ impl RuleEffect {
 
     /// Acts on a packet it concerns; tells whether anything happened.
     fn act(&self, stream: &mut Stream, verdict: &mut Verdict) -> bool {
-        match *self {
-            RuleEffect::Partition { .. } => {
-                verdict.dropped = Some(DropCause::Partition);
-                true
-            }
-            RuleEffect::Impair { how: Impairment::Loss(odds), .. } if stream.chance(odds) => {
-                verdict.dropped = Some(DropCause::RuleLoss);
-                true
-            }
-            RuleEffect::Impair { how: Impairment::Corrupt(odds), .. } if stream.chance(odds) => {
-                verdict.dropped = Some(DropCause::Corrupted);
-                true
-            }
-            RuleEffect::Impair { how: Impairment::Duplicate(odds), .. } if stream.chance(odds) => {
-                verdict.duplicate = true;
-                true
-            }
-            RuleEffect::Impair { how: Impairment::Reorder(odds, extra), .. }
-                if stream.chance(odds) =>
-            {
-                verdict.extra += extra;
-                true
-            }
-            RuleEffect::Impair { how: Impairment::Delay(low, high), .. } => {
-                verdict.extra += SimDuration(stream.between(low.0, high.0));
-                true
-            }
-            RuleEffect::Impair { .. } => false,
+        use Impairment::*;
+        let RuleEffect::Impair { how, .. } = *self else {
+            verdict.dropped = Some(DropCause::Partition);
+            return true;
+        };
+        match how {
+            Loss(odds) if stream.chance(odds) => verdict.dropped = Some(DropCause::RuleLoss),
+            Corrupt(odds) if stream.chance(odds) => verdict.dropped = Some(DropCause::Corrupted),
+            Duplicate(odds) if stream.chance(odds) => verdict.duplicate = true,
+            Reorder(odds, extra) if stream.chance(odds) => verdict.extra += extra,
+            Delay(low, high) => verdict.extra += stream.duration(low, high),
+            Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
+        true
     }
 }

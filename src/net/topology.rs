@@ -183,6 +183,14 @@ pub(super) struct Interface {
     pub(super) attached: bool,
 }
 
+impl Link {
+    /// The medium that leads away from one end, and the other end.
+    pub(super) fn leaving(&self, end: RouterId) -> (u32, RouterId) {
+        let side = usize::from(self.ends[0] != end);
+        (self.media[side], self.ends[1 - side])
+    }
+}
+
 impl Interface {
     pub(super) fn is_live(&self) -> bool {
         self.up && self.attached

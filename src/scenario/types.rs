@@ -150,6 +150,13 @@ pub struct KbPlan {
 }
 
 impl HostRef {
+    /// Its place among hosts in order. Most such lists have no gaps, which spares each look-up the search.
+    #[inline]
+    pub fn place_in(self, hosts: &[HostRef]) -> Option<usize> {
+        let place = self.0.checked_sub(hosts.first()?.0)? as usize;
+        if hosts.get(place) == Some(&self) { Some(place) } else { hosts.binary_search(&self).ok() }
+    }
+
     /// The host in the world.
     pub const fn id(self) -> HostId {
         HostId(self.0)

@@ -26,6 +26,7 @@ impl Clock {
     }
 
     /// What the clock shows at `now`; it never shows a time before 1970.
+    #[inline]
     pub fn wall(&self, now: SimTime) -> WallTime {
         WallTime((i128::from(now.0) + self.offset_at(now)).clamp(0, i128::from(u64::MAX)) as u64)
     }
@@ -54,6 +55,10 @@ impl Clock {
     }
 
     fn offset_at(&self, now: SimTime) -> i128 {
+        if self.drift_ns_per_s == 0 {
+            // Most clocks keep time, and the division is slow.
+            return self.offset_ns.into();
+        }
         let elapsed = i128::from(now.since(self.since).0);
         i128::from(self.offset_ns) + elapsed * i128::from(self.drift_ns_per_s) / NANOS_PER_SEC
     }

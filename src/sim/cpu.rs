@@ -40,22 +40,14 @@ pub struct CpuConfig {
     pub queries_max: usize,
 }
 
-#[derive(Clone, Debug)]
-struct Job<T> {
-    work: Work,
-    cost: SimDuration,
-    item: T,
-}
-
 /// The processor and its queues. `T` is whatever waits.
 #[derive(Clone, Debug)]
 pub struct Cpu<T> {
     config: CpuConfig,
-    queues: [VecDeque<Job<T>>; 3],
+    /// With what each will cost.
+    queues: [VecDeque<(SimDuration, T)>; 3],
     next_queue: usize,
-    busy: Option<Job<T>>,
-    /// Work that found its queue full, by kind.
-    pub dropped: [u64; 4],
+    busy: Option<T>,
     /// The longest each queue has been.
     pub longest: [usize; 3],
 }
@@ -83,53 +75,41 @@ impl CpuConfig {
             Work::Replication => self.replication * (bytes as u64).div_ceil(RECORD_BYTES),
         }
     }
-
-    fn limit(&self, queue: usize) -> usize {
-        match queue {
-            NAME_CHANGES => self.name_changes_max,
-            QUERIES => self.queries_max,
-            _ => REPLICATION_MAX,
-        }
-    }
 }
 
 impl<T> Cpu<T> {
     /// An idle processor.
     pub fn new(config: CpuConfig) -> Cpu<T> {
-        Cpu {
-            config,
-            queues: [VecDeque::new(), VecDeque::new(), VecDeque::new()],
-            next_queue: 0,
-            busy: None,
-            dropped: [0; 4],
-            longest: [0; 3],
-        }
+        Cpu { config, queues: Default::default(), next_queue: 0, busy: None, longest: [0; 3] }
     }
 
     /// Hands work on `bytes` bytes in. Gives it back if its queue is full.
+    #[inline]
     pub fn submit(&mut self, work: Work, bytes: usize, item: T) -> Result<(), T> {
-        let queue = queue_of(work);
-        let cost = self.config.cost(work, bytes);
-        if self.queues[queue].len() >= self.config.limit(queue) {
-            self.dropped[work as usize] += 1;
+        let (queue, limit) = match work {
+            Work::Registration | Work::Release => (NAME_CHANGES, self.config.name_changes_max),
+            Work::Query => (QUERIES, self.config.queries_max),
+            Work::Replication => (REPLICATION, REPLICATION_MAX),
+        };
+        if self.queues[queue].len() >= limit {
             return Err(item);
         }
-        self.queues[queue].push_back(Job { work, cost, item });
+        self.queues[queue].push_back((self.config.cost(work, bytes), item));
         self.longest[queue] = self.longest[queue].max(self.queues[queue].len());
         Ok(())
     }
 
     /// If idle and something waits: starts it and tells how long it will take.
+    #[inline]
     pub fn start(&mut self) -> Option<SimDuration> {
         if self.busy.is_some() {
             return None;
         }
         for turn in 0..self.queues.len() {
             let queue = (self.next_queue + turn) % self.queues.len();
-            if let Some(job) = self.queues[queue].pop_front() {
+            if let Some((cost, item)) = self.queues[queue].pop_front() {
                 self.next_queue = (queue + 1) % self.queues.len();
-                let cost = job.cost;
-                self.busy = Some(job);
+                self.busy = Some(item);
                 return Some(cost);
             }
         }
@@ -137,8 +117,9 @@ impl<T> Cpu<T> {
     }
 
     /// The work begun by `start` is done: here it is.
-    pub fn finish(&mut self) -> Option<(Work, T)> {
-        self.busy.take().map(|job| (job.work, job.item))
+    #[inline]
+    pub fn finish(&mut self) -> Option<T> {
+        self.busy.take()
     }
 
     /// Whether work is in hand.
@@ -151,19 +132,15 @@ impl<T> Cpu<T> {
         self.queues[queue].len()
     }
 
-    /// Takes everything out that waits or runs, as a crash does.
-    pub fn drain(&mut self) -> impl Iterator<Item = T> + '_ {
-        let busy = self.busy.take();
-        let waiting = self.queues.iter_mut().flat_map(|q| q.drain(..));
-        busy.into_iter().chain(waiting).map(|job| job.item)
-    }
-}
-
-fn queue_of(work: Work) -> usize {
-    match work {
-        Work::Registration | Work::Release => NAME_CHANGES,
-        Work::Query => QUERIES,
-        Work::Replication => REPLICATION,
+    /// Takes out what runs or waits and `falls`, as the end of a process does.
+    pub fn take_out(&mut self, falls: impl Fn(&T) -> bool) -> Vec<T> {
+        let mut fallen = Vec::from_iter(self.busy.take_if(|item| falls(item)));
+        for queue in &mut self.queues {
+            let (gone, kept) = queue.drain(..).partition(|(_, item)| falls(item));
+            *queue = kept;
+            fallen.extend(gone.into_iter().map(|(_, item)| item));
+        }
+        fallen
     }
 }
 
@@ -189,16 +166,12 @@ mod tests {
         assert_eq!(cpu.submit(Work::Registration, 68, 2), Ok(()));
         assert_eq!(cpu.submit(Work::Registration, 68, 3), Err(3), "the third finds the queue full");
         assert_eq!(cpu.submit(Work::Query, 68, 4), Ok(()));
-        assert_eq!(cpu.dropped, [1, 0, 0, 0]);
         let mut order = Vec::new();
         while let Some(cost) = cpu.start() {
             assert_eq!(cpu.start(), None, "one thing at a time");
             order.push((cpu.finish().unwrap(), cost.0 / 1_000_000));
         }
-        assert_eq!(
-            order,
-            [((Work::Registration, 1), 40), ((Work::Query, 4), 2), ((Work::Registration, 2), 40),]
-        );
+        assert_eq!(order, [(1, 40), (4, 2), (2, 40),]);
     }
 
     #[test]
@@ -207,7 +180,7 @@ mod tests {
         cpu.submit(Work::Query, 68, 1).unwrap();
         cpu.submit(Work::Release, 68, 2).unwrap();
         cpu.start();
-        assert_eq!(cpu.drain().collect::<Vec<_>>(), [2, 1]);
+        assert_eq!(cpu.take_out(|_| true), [2, 1]);
         assert_eq!(cpu.start(), None);
     }
 }

@@ -7,14 +7,14 @@ use super::hardware::Hardware;
 use super::host::{HostId, Life};
 use super::kernel::Kernel;
 use super::ports::{Ear, Topic};
-use super::service::{Heard, Notice, Place, StreamNews};
+use super::service::{Heard, Notice, Place};
 use super::system::SystemPart;
 use super::world::{Pending, World};
-use crate::base::{Now, Outbox, Scheduler, SimTime, Streams};
-use crate::net::{InterfaceId, PacketHeader, StreamId, StreamOutput, SubnetId};
+use crate::base::{Now, Scheduler, SimTime, Streams};
+use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use crate::registry::Registry;
 use std::any::Any;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 
 /// A place at which a host is on the network: adapter, subnet and address.
 pub type Adapter = (InterfaceId, SubnetId, Ipv4Addr);
@@ -31,6 +31,7 @@ pub struct Desk<'a> {
 /// The host.
 impl Desk<'_> {
     /// Time, and what the host's clock says.
+    #[inline]
     pub fn now(&self) -> Now {
         self.world.now(self.h, self.sched)
     }
@@ -46,6 +47,7 @@ impl Desk<'_> {
     }
 
     /// Whether the host is alive, and how.
+    #[inline]
     pub fn life(&self) -> Life {
         self.world.hosts[self.h].life
     }
@@ -102,6 +104,7 @@ impl Desk<'_> {
     }
 
     /// Processor, disk and streams, if it is a server.
+    #[inline]
     pub fn hardware(&self) -> Option<&Hardware> {
         self.world.hosts[self.h].hardware.as_deref()
     }
@@ -146,7 +149,14 @@ impl Desk<'_> {
         self.world.pending.push_back((self.h, Pending::Stopped));
     }
 
+    /// The service's process has ended: nobody has its streams any more, and what it had waiting for the
+    /// processor falls.
+    pub fn end_work(&mut self) {
+        self.world.end_work(self.h, Some(self.slot), self.sched);
+    }
+
     /// Something that all services of a kind share, such as lists that they fill and empty again.
+    #[inline]
     pub fn shared<T: Any + Default>(&mut self) -> &mut T {
         self.world.shared_mut()
     }
@@ -160,12 +170,14 @@ impl Desk<'_> {
     }
 
     /// The first of them.
+    #[inline]
     pub fn adapter(&self) -> Adapter {
         let host = &self.world.hosts[self.h];
         (host.interface, host.subnet, host.address)
     }
 
     /// Where an interface is.
+    #[inline]
     pub fn place_of(&self, interface: InterfaceId) -> Adapter {
         let (subnet, address, _) = self.world.net.interface(interface);
         (interface, subnet, address)
@@ -173,6 +185,7 @@ impl Desk<'_> {
 
     /// The adapter from which the host sends to an address: the one on that subnet, or the first from which a
     /// route leads there.
+    #[inline]
     pub fn way_to(&self, to: Ipv4Addr) -> Adapter {
         self.world.way_to(self.h, to)
     }
@@ -183,6 +196,7 @@ impl Desk<'_> {
     }
 
     /// Sends a datagram.
+    #[inline]
     pub fn send(&mut self, from: InterfaceId, header: &PacketHeader, payload: &[u8]) {
         self.world.send(from, header, payload, self.sched);
     }
@@ -242,105 +256,5 @@ impl Desk<'_> {
     /// Listens for broadcasts about a topic.
     pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Ear) {
         self.world.ports.listen(on, (port, topic), self.h as u32, how);
-    }
-}
-
-/// Streams.
-impl Desk<'_> {
-    /// Takes streams to this port from now on.
-    pub fn accept_streams(&mut self, port: u16) {
-        if let Some(hardware) = &mut self.world.hosts[self.h].hardware {
-            hardware.tcp.listen(port);
-        }
-    }
-
-    /// Opens a stream; `None` if there are too many.
-    pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<StreamId> {
-        let (slot, now) = (self.slot, self.time());
-        let hardware = self.world.hosts[self.h].hardware.as_mut()?;
-        let mut out = std::mem::take(&mut self.world.tcp_out);
-        let opened = hardware.tcp.connect(local, to, now, &mut out).ok();
-        hardware.users.extend(opened.map(|stream| (stream, slot)));
-        self.world.stream_outputs(self.h, out, self.sched);
-        opened
-    }
-
-    /// Sends bytes on a stream. One that takes them no more is given up, and this is false.
-    pub fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) -> bool {
-        self.on_streams(|hardware, now, out| {
-            let sent = hardware.tcp.send(stream, bytes, now, out).is_ok();
-            if !sent {
-                hardware.tcp.abort(stream, out);
-                hardware.users.remove(&stream);
-            }
-            sent
-        })
-    }
-
-    /// Closes a stream after what is still to be sent.
-    pub fn stream_close(&mut self, stream: StreamId) {
-        self.on_streams(|hardware, now, out| {
-            hardware.users.remove(&stream);
-            hardware.tcp.close(stream, now, out);
-            true
-        });
-    }
-
-    fn on_streams(
-        &mut self,
-        act: impl FnOnce(&mut Hardware, SimTime, &mut Outbox<StreamOutput>) -> bool,
-    ) -> bool {
-        let now = self.time();
-        let Some(hardware) = &mut self.world.hosts[self.h].hardware else { return false };
-        let mut out = std::mem::take(&mut self.world.tcp_out);
-        let done = act(hardware, now, &mut out);
-        self.world.stream_outputs(self.h, out, self.sched);
-        done
-    }
-
-    /// The service's process has ended: nobody has its streams any more, and what waited for the processor
-    /// falls; what another service had waiting there falls too, and its clients ask again.
-    pub fn end_work(&mut self) {
-        self.world.end_work(self.h, self.sched);
-    }
-}
-
-impl World {
-    /// Segments leave at once; what services have to know they learn when the one at work is done.
-    pub(super) fn stream_outputs(
-        &mut self,
-        h: usize,
-        mut out: Outbox<StreamOutput>,
-        sched: &mut Kernel,
-    ) {
-        for item in &out.items {
-            match *item {
-                StreamOutput::Segment { header, payload } => {
-                    let interface = self.interface_with(h, *header.source.ip());
-                    self.send(interface, &header, out.bytes(payload), sched);
-                }
-                StreamOutput::Event(event) => {
-                    let bytes = match event {
-                        crate::net::StreamEvent::Data { bytes, .. } => out.bytes(bytes).into(),
-                        _ => Box::default(),
-                    };
-                    self.pending.push_back((h, Pending::Stream(event, bytes)));
-                }
-            }
-        }
-        out.clear();
-        self.tcp_out = out;
-    }
-}
-
-/// News of a stream, from what its stack says.
-pub(super) fn news_of(event: crate::net::StreamEvent, bytes: &[u8]) -> (StreamId, StreamNews<'_>) {
-    use crate::net::StreamEvent::*;
-    match event {
-        Connected { stream } => (stream, StreamNews::Connected),
-        Refused { stream } => (stream, StreamNews::Refused),
-        Opened { stream, peer, .. } => (stream, StreamNews::Opened(peer)),
-        Data { stream, .. } => (stream, StreamNews::Data(bytes)),
-        Closed { stream } | Reset { stream } | TimedOut { stream } => (stream, StreamNews::Closed),
     }
 }

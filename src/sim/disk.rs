@@ -95,7 +95,7 @@ pub struct DiskCounters {
 pub struct Disk(Arc<Mutex<State>>);
 
 /// An open file of a [`Disk`]; what the WINS database writes through. Clones share it.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct DiskFile {
     disk: Disk,
     file: usize,
@@ -105,6 +105,7 @@ pub struct DiskFile {
     lease: Option<u32>,
 }
 
+#[derive(Default)]
 struct State {
     params: DiskParams,
     slow_factor: u64,
@@ -138,8 +139,8 @@ struct Operation {
 enum Change {
     Write {
         offset: u64,
-        old: Box<[u8]>,
-        new: Box<[u8]>,
+        old: Arc<[u8]>,
+        new: Arc<[u8]>,
     },
     SetLen {
         old: u64,
@@ -174,22 +175,7 @@ impl Default for DiskParams {
 impl Disk {
     /// An empty disk.
     pub fn new(params: DiskParams) -> Disk {
-        Disk(Arc::new(Mutex::new(State {
-            params,
-            slow_factor: 1,
-            full: false,
-            failed: false,
-            generation: 0,
-            leases: (Vec::new(), 0),
-            unreachable: false,
-            operations_left: None,
-            files: Vec::new(),
-            names: BTreeMap::new(),
-            journal: VecDeque::new(),
-            busy_until: SimTime::ZERO,
-            read_cost: SimDuration::ZERO,
-            counters: DiskCounters::default(),
-        })))
+        Disk(Arc::new(Mutex::new(State { params, slow_factor: 1, ..State::default() })))
     }
 
     /// Opens the file, creating it empty if there is none of that name.
@@ -201,8 +187,7 @@ impl Disk {
 
     /// Whether a file of that name exists and is not empty.
     pub fn exists(&self, name: &str) -> bool {
-        let state = self.state();
-        state.names.get(name).is_some_and(|&file| state.files[file].len > 0)
+        self.len_of(name) > 0
     }
 
     /// The content of a small file, if it exists and is not empty.
@@ -274,7 +259,6 @@ impl Disk {
     pub fn rename_file(&self, from: &str, to: &str) -> io::Result<()> {
         let mut state = self.state();
         let (from, to) = (state.file(from), state.file(to));
-        state.alive()?;
         state.take_operation()?;
         let new = std::mem::take(&mut state.files[from]);
         let old = std::mem::replace(&mut state.files[to], new);
@@ -402,16 +386,6 @@ impl State {
         Err(io::Error::new(kind, text))
     }
 
-    /// Whether a call through this handle may go on.
-    fn alive_for(&mut self, handle: &DiskFile) -> io::Result<()> {
-        if handle.generation != self.generation {
-            return self
-                .refuse(io::ErrorKind::BrokenPipe, "the machine stopped while this was open");
-        }
-        self.leased(handle.lease)?;
-        self.alive()
-    }
-
     /// Whether a call may go on.
     fn alive(&mut self) -> io::Result<()> {
         if self.failed {
@@ -424,24 +398,19 @@ impl State {
     }
 
     fn take_operation(&mut self) -> io::Result<()> {
-        match &mut self.operations_left {
-            None => Ok(()),
-            Some(0) => self.refuse(io::ErrorKind::Other, "the machine has stopped"),
-            Some(left) => {
-                *left -= 1;
-                Ok(())
-            }
-        }
+        self.alive()?;
+        self.operations_left = self.operations_left.map(|left| left - 1);
+        Ok(())
+    }
+
+    fn has_room(&self, more: u64) -> bool {
+        let used = || self.files.iter().map(|image| image.len).sum::<u64>();
+        more == 0 || (!self.full && used() + more <= self.params.capacity)
     }
 
     /// Whether the file may reach this length.
     fn grow(&mut self, file: usize, len: u64) -> io::Result<()> {
-        let old = self.files[file].len;
-        if len <= old {
-            return Ok(());
-        }
-        let used: u64 = self.files.iter().map(|image| image.len).sum();
-        if self.full || used - old + len > self.params.capacity {
+        if !self.has_room(len.saturating_sub(self.files[file].len)) {
             return self.refuse(io::ErrorKind::StorageFull, "the disk is full");
         }
         Ok(())
@@ -480,13 +449,11 @@ impl State {
             image.set_len(end);
             self.note(file, Change::SetLen { old, new: end, cut: [].into() }, SimDuration::ZERO);
         }
-        let mut old = vec![0; bytes.len()].into_boxed_slice();
-        let image = &mut self.files[file];
-        image.read(offset, &mut old);
-        image.write(offset, bytes);
+        let new = bytes.into();
+        let old = self.files[file].exchange(offset, &new);
         self.counters.bytes_written += bytes.len() as u64;
         let cost = self.write_cost(bytes.len());
-        self.note(file, Change::Write { offset, old, new: bytes.into() }, cost);
+        self.note(file, Change::Write { offset, old, new }, cost);
         Ok(())
     }
 
@@ -569,11 +536,6 @@ enum Fate {
 
 impl Operation {
     fn undo(&mut self, files: &mut [Image]) {
-        if let Change::Rename { from, old } = &mut self.change {
-            let new = std::mem::replace(&mut files[self.file], std::mem::take(old));
-            files[*from] = new;
-            return;
-        }
         let image = &mut files[self.file];
         match &mut self.change {
             Change::Write { offset, old, .. } => image.write(*offset, old),
@@ -582,7 +544,10 @@ impl Operation {
                 image.write((*new).min(*old), cut);
             }
             Change::Replace { old, .. } => *image = std::mem::take(old),
-            Change::Rename { .. } | Change::Sync => {}
+            Change::Rename { from, old } => {
+                files[*from] = std::mem::replace(image, std::mem::take(old))
+            }
+            Change::Sync => {}
         }
     }
 
@@ -620,16 +585,26 @@ impl Operation {
     }
 }
 
+impl DiskFile {
+    /// The disk, if a call through this handle may go on.
+    fn reach(&self) -> io::Result<MutexGuard<'_, State>> {
+        let mut state = self.disk.state();
+        if self.generation != state.generation {
+            return state
+                .refuse(io::ErrorKind::BrokenPipe, "the machine stopped while this was open");
+        }
+        state.leased(self.lease)?;
+        state.alive().map(|()| state)
+    }
+}
+
 impl redb::StorageBackend for DiskFile {
     fn len(&self) -> io::Result<u64> {
-        let mut state = self.disk.state();
-        state.alive_for(self)?;
-        Ok(state.files[self.file].len)
+        Ok(self.reach()?.files[self.file].len)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        let mut state = self.disk.state();
-        state.alive_for(self)?;
+        let mut state = self.reach()?;
         if offset + out.len() as u64 > state.files[self.file].len {
             return state.refuse(io::ErrorKind::UnexpectedEof, "read beyond the end of the file");
         }
@@ -639,27 +614,15 @@ impl redb::StorageBackend for DiskFile {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        let mut state = self.disk.state();
-        state.alive_for(self)?;
-        state.set_len(self.file, len)
+        self.reach()?.set_len(self.file, len)
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let mut state = self.disk.state();
-        state.alive_for(self)?;
-        state.sync(self.file)
+        self.reach()?.sync(self.file)
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        let mut state = self.disk.state();
-        state.alive_for(self)?;
-        state.write(self.file, offset, data)
-    }
-}
-
-impl fmt::Debug for DiskFile {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "DiskFile({})", self.file)
+        self.reach()?.write(self.file, offset, data)
     }
 }
 

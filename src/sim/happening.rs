@@ -77,6 +77,7 @@ impl<'a> What<'a> {
     }
 
     /// What is told, if it is of this type.
+    #[inline]
     pub fn news<T: News>(&self) -> Option<&'a T> {
         match *self {
             What::Told(of, news) if of == TypeId::of::<T>() => (news as &dyn Any).downcast_ref(),
@@ -103,12 +104,14 @@ pub struct LogEntry {
     pub peer: Option<Ipv4Addr>,
     /// Whether each one is news. A busy server logs the same thousands of times: once a partner is enough.
     pub is_rare: bool,
+    /// Whether its protocol tells the timeline of the same in words of its own.
+    pub is_told: bool,
 }
 
 impl LogEntry {
     /// One about the host as a whole.
     pub const fn new(id: u16, words: &'static str) -> LogEntry {
-        LogEntry { id, words, name: None, peer: None, is_rare: false }
+        LogEntry { id, words, name: None, peer: None, is_rare: false, is_told: false }
     }
 }
 
@@ -149,6 +152,7 @@ impl Happenings {
     }
 
     /// Adds what a protocol tells of a host.
+    #[inline]
     pub fn tell<T: News>(&mut self, at: SimTime, host: HostId, news: T) {
         let shelf = self.shelves.iter().position(|(of, _)| *of == TypeId::of::<T>());
         let shelf = shelf.unwrap_or_else(|| {
@@ -162,6 +166,7 @@ impl Happenings {
     }
 
     /// All of them, in order.
+    #[inline]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = Happening<'_>> {
         self.list.iter().map(|&(at, host, ref entered)| match *entered {
             Entered::Plain(what) => Happening { at, host, what },
@@ -178,6 +183,7 @@ impl Happenings {
     }
 
     /// Forgets them.
+    #[inline]
     pub fn clear(&mut self) {
         self.list.clear();
         self.addresses.clear();

@@ -17,15 +17,22 @@ pub struct HardwareSpec {
     pub tcp: TcpConfig,
 }
 
+/// A packet that waits for the processor.
+#[derive(Copy, Clone, Debug)]
+pub struct Queued {
+    pub(super) packet: PacketHandle,
+    /// The service that asked for it; none for a segment of a stream.
+    pub(super) slot: Option<usize>,
+}
+
 /// The parts of a server, at work.
 #[derive(Debug)]
 pub struct Hardware {
-    pub(super) cpu: Cpu<PacketHandle>,
+    pub(super) cpu: Cpu<Queued>,
     pub(super) cpu_timer: TimerId,
     pub(super) disk: Disk,
     pub(super) disk_chance: RestingStream,
     pub(super) tcp: TcpStack,
-    pub(super) tcp_config: TcpConfig,
     /// Which service has which stream.
     pub(super) users: BTreeMap<StreamId, usize>,
 }
@@ -39,13 +46,12 @@ impl Hardware {
             disk: Disk::new(spec.disk),
             disk_chance: RestingStream::new(&format!("{path}/disk")),
             tcp: TcpStack::new(spec.tcp),
-            tcp_config: spec.tcp,
             users: BTreeMap::new(),
         }
     }
 
     /// The processor and its queues.
-    pub fn cpu(&self) -> &Cpu<PacketHandle> {
+    pub fn cpu(&self) -> &Cpu<Queued> {
         &self.cpu
     }
 

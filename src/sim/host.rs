@@ -11,7 +11,6 @@ use super::system::SystemPart;
 use crate::base::{Machine, SimDuration, SimTime, TimerId};
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
-use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
 /// Datagrams a paused host's sockets hold; more are dropped, as a full socket buffer does.
@@ -102,23 +101,17 @@ pub struct Host {
     pub(super) hardware: Option<Box<Hardware>>,
     pub(super) system: Option<Box<SystemPart>>,
     /// What waits in the sockets of a paused host; empty, and without memory, otherwise.
-    pub(super) parked: VecDeque<PacketHandle>,
+    pub(super) parked: Vec<PacketHandle>,
 }
 
 impl Host {
-    pub(super) fn new(
-        interface: InterfaceId,
-        subnet: SubnetId,
-        address: Ipv4Addr,
-        clock: Clock,
-        timer: TimerId,
-    ) -> Host {
+    pub(super) fn new(spec: super::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
         Host {
             life: Life::Off,
             interface,
-            subnet,
-            address,
-            clock,
+            subnet: spec.subnet,
+            address: spec.address,
+            clock: Clock::new(spec.clock.0, spec.clock.1),
             timer,
             armed: SimTime::MAX,
             boots: 0,
@@ -127,7 +120,7 @@ impl Host {
             to_stop: 0,
             hardware: None,
             system: None,
-            parked: VecDeque::new(),
+            parked: Vec::new(),
         }
     }
 
@@ -161,14 +154,17 @@ impl Host {
         self.services().find_map(|service| (service as &dyn Any).downcast_ref())
     }
 
+    #[inline]
     pub(super) fn slot_of<T: Service>(&self) -> Option<usize> {
         self.slot_with(|service| (service as &dyn Any).is::<T>())
     }
 
+    #[inline]
     pub(super) fn slot_that_hears(&self, port: u16) -> Option<usize> {
         self.slot_with(|service| service.hears(port))
     }
 
+    #[inline]
     fn slot_with(&self, is_it: impl Fn(&dyn Service) -> bool) -> Option<usize> {
         self.services.iter().position(|seat| seat.service.as_deref().is_some_and(&is_it))
     }
@@ -184,11 +180,19 @@ impl Host {
     }
 
     /// When one of its machines next wants to act.
+    #[inline]
     pub(super) fn next_deadline(&self) -> SimTime {
-        let services = self.services.iter().map(|seat| seat.next);
+        let mut next = self.system.as_ref().map_or(SimTime::MAX, |system| system.hives.flush_at);
+        for seat in &self.services {
+            next = next.min(seat.next);
+        }
+        next.min(self.next_of_streams())
+    }
+
+    #[inline]
+    pub(super) fn next_of_streams(&self) -> SimTime {
         let streams = self.hardware.as_ref().and_then(|hardware| hardware.tcp.next_deadline());
-        let system = self.system.as_ref().map(|system| system.hives.flush_at);
-        services.chain(streams).chain(system).min().unwrap_or(SimTime::MAX)
+        streams.unwrap_or(SimTime::MAX)
     }
 }
 

@@ -51,7 +51,7 @@ impl World {
         self.at_bus(h, |bus, me, now| drop(bus.boot(me, now)), sched);
         self.hosts[h].started = 0;
         self.start_next(h, sched);
-        self.system_boots(h, sched);
+        self.each_program(h, sched, |program| program.boot());
         self.rearm(h, sched);
     }
 
@@ -141,12 +141,12 @@ impl World {
         parked.into_iter().for_each(|packet| self.net.release(packet));
         // The disk first: closing a database would write to it, which a dead machine does not.
         if let (Some(loss), Some(hardware)) = (how.loss(), &mut host.hardware) {
-            let mut chance = self.streams.resume(hardware.disk_chance);
-            hardware.disk.lose(loss, sched.now(), &mut chance);
-            hardware.disk_chance = chance.rest();
+            self.streams.draw(&mut hardware.disk_chance, |chance| {
+                hardware.disk.lose(loss, sched.now(), chance)
+            });
         }
         self.call_all(h, sched, |service, desk| service.gone(how, desk));
-        self.end_work(h, sched);
+        self.end_work(h, None, sched);
         self.bus_loses(h, how, sched);
         self.system_gone(h, how, sched);
         if was_up {

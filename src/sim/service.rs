@@ -9,7 +9,7 @@ use super::cpu::Work;
 use super::disk::DiskLease;
 use super::host::{Death, Host};
 use crate::base::SimTime;
-use crate::net::{InterfaceId, PacketHandle, StreamId, SubnetId};
+use crate::net::{InterfaceId, PacketHandle, StreamEvent, StreamId, SubnetId};
 use crate::registry::{KeyPath, Value};
 use crate::wire::NetbiosName;
 use crate::wire::name_service::NodeType;
@@ -42,7 +42,7 @@ pub trait Service: Any + Debug {
     }
 
     /// Something happened to one of its streams.
-    fn stream(&mut self, _stream: StreamId, _news: StreamNews<'_>, _desk: &mut Desk<'_>) {}
+    fn stream(&mut self, _stream: StreamId, _event: &StreamEvent, _desk: &mut Desk<'_>) {}
 
     /// When it next wants to act by itself.
     fn next_deadline(&self) -> Option<SimTime>;
@@ -97,21 +97,6 @@ pub struct Heard<'a> {
     /// Its payload.
     pub bytes: &'a [u8],
     pub(super) packet: PacketHandle,
-}
-
-/// What happened to a stream.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum StreamNews<'a> {
-    /// It was opened from here, and is connected.
-    Connected,
-    /// It was opened from here, and nobody listens there.
-    Refused,
-    /// A peer opened it.
-    Opened(SocketAddrV4),
-    /// Bytes have come.
-    Data(&'a [u8]),
-    /// It has ended: closed, reset or given up.
-    Closed,
 }
 
 /// Where a service runs that is a cluster's: what it has instead of its host's address and disk.

@@ -9,8 +9,8 @@ use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
-    BusFault, BusHappening, BusParams, Flush, Initiator, NodeStop, ResetScope, SharedBus,
-    SharedDiskSpec, Signature, Violation,
+    BusFault, BusHappening, BusParams, Flush, Initiator, ResetScope, SharedBus, SharedDiskSpec,
+    Signature, Violation,
 };
 use super::world::World;
 use crate::base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
@@ -128,15 +128,9 @@ impl World {
     /// A host has ended.
     pub(super) fn bus_loses(&mut self, h: usize, how: Death, sched: &mut Kernel) {
         let Some((number, me)) = self.bus_of(h) else { return };
-        let how = match how {
-            Death::ShutDown => NodeStop::ShutDown,
-            Death::Crash => NodeStop::Crash,
-            Death::PowerCut | Death::Wipe => NodeStop::PowerCut,
-        };
         let joined = &mut self.buses[number];
-        let mut chance = self.streams.resume(joined.chance);
-        joined.bus.stop(me, how, sched.now(), &mut chance);
-        joined.chance = chance.rest();
+        self.streams
+            .draw(&mut joined.chance, |chance| joined.bus.stop(me, how, sched.now(), chance));
         self.bus_told(number, false, sched);
     }
 

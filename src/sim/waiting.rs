@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Waiting {
     /// Which.
-    pub(super) program: u16,
+    pub(super) program: usize,
     /// Of which of its lives.
     pub(super) life: u32,
     /// What.
@@ -28,16 +28,16 @@ pub(super) enum ProgramStep {
     /// It ends without having been told to.
     Crash,
     /// It writes one of its values.
-    Write(u16),
+    Write(usize),
 }
 
 /// What a host waits for. Bounded by what its programs do.
 #[derive(Debug, Default)]
 pub(super) struct WaitingList {
     next: u32,
-    list: BTreeMap<u32, Waiting>,
+    pub(super) list: BTreeMap<u32, Waiting>,
     /// Came due while the host stood still.
-    overdue: Vec<u32>,
+    pub(super) overdue: Vec<u32>,
 }
 
 impl WaitingList {
@@ -54,28 +54,5 @@ impl WaitingList {
                 return number;
             }
         }
-    }
-
-    /// Its event has come: takes it out, unless it was forgotten.
-    pub(super) fn take(&mut self, number: u32) -> Option<Waiting> {
-        self.list.remove(&number)
-    }
-
-    /// Its event has come while the host stands still.
-    pub(super) fn keep_for_later(&mut self, number: u32) {
-        if self.list.contains_key(&number) {
-            self.overdue.push(number);
-        }
-    }
-
-    /// What came due while the host stood still, in order.
-    pub(super) fn overdue(&mut self) -> Vec<u32> {
-        std::mem::take(&mut self.overdue)
-    }
-
-    /// The host is gone, and what it waited for.
-    pub(super) fn clear(&mut self) {
-        self.list.clear();
-        self.overdue.clear();
     }
 }

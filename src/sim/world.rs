@@ -5,21 +5,21 @@
 //! in the world reads it back. What hosts say to each other is their services' business.
 
 use super::cpu::Work;
-use super::desk::{Adapter, Desk, news_of};
+use super::desk::{Adapter, Desk};
 use super::happening::{Happenings, What};
-use super::hardware::{Hardware, HardwareSpec};
+use super::hardware::{Hardware, HardwareSpec, Queued};
 use super::host::{Host, HostId, Life, PARKED_MAX, Seat};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, ReadTopic};
 use super::service::{Heard, Notice, Service};
 use super::sharing::JoinedBus;
-use crate::base::{ActorId, Event, Machine, Now, Outbox, Scheduler, SimTime, Streams};
+use crate::base::{ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams};
 use crate::net::{
     Delivery, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader, StreamEvent,
-    StreamOutput, SubnetId, TcpSegment, TcpStack, TopologyError, Transport,
+    StreamId, StreamOutput, SubnetId, TcpSegment, TopologyError, Transport,
 };
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
@@ -46,8 +46,8 @@ pub(super) enum Pending {
     Address(usize),
     /// A service that was told to stop has stopped.
     Stopped,
-    /// Something happened to a stream; with the bytes that came.
-    Stream(StreamEvent, Box<[u8]>),
+    /// Something happened to a stream.
+    Stream(StreamId, StreamEvent),
 }
 
 /// Hosts on a network.
@@ -63,8 +63,8 @@ pub struct World {
     pub(super) pending: VecDeque<(usize, Pending)>,
     settling: bool,
     /// What services of a kind share.
-    shared: Vec<Box<dyn Any>>,
-    pub(super) tcp_out: Outbox<StreamOutput>,
+    shared: Vec<(TypeId, Box<dyn Any>)>,
+    pub(super) tcp_out: SpareOutbox<StreamOutput>,
     woken: Vec<u32>,
     /// The payload at hand.
     payload: Vec<u8>,
@@ -84,7 +84,7 @@ impl World {
             pending: VecDeque::new(),
             settling: false,
             shared: Vec::new(),
-            tcp_out: Outbox::default(),
+            tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
             payload: Vec::new(),
         }
@@ -109,16 +109,16 @@ impl World {
         let interface = self.net.attach_host(spec.subnet, spec.address, actor)?;
         self.net.set_interface_up(interface, false);
         let timer = sched.new_timer(actor, kind::TIMER);
-        let clock = super::clock::Clock::new(spec.clock.0, spec.clock.1);
-        self.hosts.push(Host::new(interface, spec.subnet, spec.address, clock, timer));
+        self.hosts.push(Host::new(spec, interface, timer));
         Ok(id)
     }
 
     /// Installs a service on a host, behind those that are there.
     pub fn add_service(&mut self, id: HostId, service: Box<dyn Service>) {
-        self.hosts[id.0 as usize]
-            .services
-            .push(Seat { service: Some(service), next: SimTime::MAX });
+        let services = &mut self.hosts[id.0 as usize].services;
+        // Most hosts have one or two, and a list would make room for four.
+        services.reserve_exact(1);
+        services.push(Seat { service: Some(service), next: SimTime::MAX });
     }
 
     /// Makes a host a server: services may work on its processor, disk and streams. Its chance begins with
@@ -159,18 +159,21 @@ impl World {
 
     /// What services of a kind share, if they do.
     pub fn shared<T: Any>(&self) -> Option<&T> {
-        self.shared.iter().find_map(|one| one.downcast_ref())
+        self.shared.iter().find_map(|(_, one)| one.downcast_ref())
     }
 
     /// The same, to be changed; made if it is not there.
+    #[inline]
     pub fn shared_mut<T: Any + Default>(&mut self) -> &mut T {
-        let place = self.shared.iter().position(|one| one.is::<T>()).unwrap_or_else(|| {
-            self.shared.push(Box::<T>::default());
+        let kind = TypeId::of::<T>();
+        let place = self.shared.iter().position(|(of, _)| *of == kind).unwrap_or_else(|| {
+            self.shared.push((kind, Box::<T>::default()));
             self.shared.len() - 1
         });
-        self.shared[place].downcast_mut().expect("it was found, or made, as one of these")
+        self.shared[place].1.downcast_mut().expect("it was found, or made, as one of these")
     }
 
+    #[inline]
     pub(super) fn now(&self, h: usize, sched: &Kernel) -> Now {
         let time = sched.now();
         Now { time, wall: self.hosts[h].clock.wall(time) }
@@ -182,34 +185,22 @@ impl World {
 
     /// The adapter from which a host sends to an address: the one on that subnet, or the first from which a
     /// route leads there.
+    #[inline]
     pub(super) fn way_to(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
         let first = (host.interface, host.subnet, host.address);
         let several = host.system.as_ref().is_some_and(|system| !system.bound.is_empty());
-        let Some(there) = self.net.subnet_of(to).filter(|_| several) else { return first };
-        let mut near = self.adapters(HostId(h as u32));
-        near.find(|(_, on, _)| *on == there)
-            .or_else(|| {
-                let mut all = self.adapters(HostId(h as u32));
-                all.find(|(_, on, _)| self.net.is_reachable(*on, there))
-            })
-            .unwrap_or(first)
-    }
-
-    /// The interface with this address of a host; its first one if none has it.
-    pub(super) fn interface_with(&self, h: usize, address: Ipv4Addr) -> InterfaceId {
-        let host = &self.hosts[h];
-        let other = || {
-            let found = self.net.interface_at(address)?;
-            (self.net.interface(found).2.0 == h as u32).then_some(found)
-        };
-        if host.address == address { None } else { other() }.unwrap_or(host.interface)
+        let Some(Some(there)) = several.then(|| self.net.subnet_of(to)) else { return first };
+        let all = || self.adapters(HostId(h as u32));
+        let routed = || all().find(|(_, on, _)| self.net.is_reachable(*on, there));
+        all().find(|(_, on, _)| *on == there).or_else(routed).unwrap_or(first)
     }
 }
 
 /// Services.
 impl World {
     /// Lets a service act. What it has to tell others they learn before this returns.
+    #[inline]
     pub(super) fn call<R>(
         &mut self,
         h: usize,
@@ -221,7 +212,9 @@ impl World {
         let done = act(&mut *service, &mut Desk { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         self.hosts[h].services[slot] = Seat { service: Some(service), next };
-        self.settle(sched);
+        if !self.pending.is_empty() {
+            self.settle(sched);
+        }
         Some(done)
     }
 
@@ -262,7 +255,7 @@ impl World {
     }
 
     fn settle(&mut self, sched: &mut Kernel) {
-        if self.settling || self.pending.is_empty() {
+        if self.settling {
             return;
         }
         self.settling = true;
@@ -276,30 +269,14 @@ impl World {
                 }
                 Pending::Address(by) => self.address_changed(h, by, sched),
                 Pending::Stopped => self.stop_next(h, sched),
-                Pending::Stream(event, bytes) => self.stream_news(h, event, &bytes, sched),
+                Pending::Stream(id, event) => {
+                    if let Some(slot) = self.user_of(h, id, &event) {
+                        self.call(h, slot, sched, |service, desk| service.stream(id, &event, desk));
+                    }
+                }
             }
         }
         self.settling = false;
-    }
-
-    fn stream_news(&mut self, h: usize, event: StreamEvent, bytes: &[u8], sched: &mut Kernel) {
-        let (stream, news) = news_of(event, bytes);
-        let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        let slot = match event {
-            StreamEvent::Opened { port, .. } => {
-                let slot = self.hosts[h].slot_that_hears(port);
-                let Some(hardware) = &mut self.hosts[h].hardware else { return };
-                hardware.users.extend(slot.map(|slot| (stream, slot)));
-                slot
-            }
-            StreamEvent::Connected { .. } | StreamEvent::Data { .. } => {
-                hardware.users.get(&stream).copied()
-            }
-            _ => hardware.users.remove(&stream),
-        };
-        if let Some(slot) = slot {
-            self.call(h, slot, sched, |service, desk| service.stream(stream, news, desk));
-        }
     }
 }
 
@@ -308,8 +285,14 @@ impl World {
     /// Takes an event of the network or of a host. Returns it if it is neither.
     pub fn on_event(&mut self, event: Event, sched: &mut Kernel) -> Option<Event> {
         if event.payload & NETWORK_EVENT != 0 {
-            if let Some(delivery) = self.net.on_event(&event, sched) {
-                self.deliver(delivery, sched);
+            match self.net.on_event(&event, sched) {
+                Some(Delivery::Unicast { host, packet, .. }) => {
+                    self.receive(host.0 as usize, packet, sched)
+                }
+                Some(Delivery::Broadcast { subnet, packet, .. }) => {
+                    self.broadcast(subnet, packet, sched)
+                }
+                None => {}
             }
             return None;
         }
@@ -324,28 +307,27 @@ impl World {
         None
     }
 
-    fn deliver(&mut self, delivery: Delivery, sched: &mut Kernel) {
-        match delivery {
-            Delivery::Unicast { host, packet, .. } => self.receive(host.0 as usize, packet, sched),
-            Delivery::Broadcast { subnet, packet, .. } => self.broadcast(subnet, packet, sched),
-        }
-    }
-
     /// A broadcast wakes those whom it concerns.
     fn broadcast(&mut self, subnet: SubnetId, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
         let mut woken = std::mem::take(&mut self.woken);
         woken.clear();
+        let port = view.header.destination.port();
         if view.header.transport == Transport::Udp {
-            let port = view.header.destination.port();
             self.ports.concerned(subnet, port, view.payload, &mut woken);
         }
         for &h in &woken {
-            if matches!(self.hosts[h as usize].life, Life::On | Life::ShuttingDown) {
-                // Served at once: nobody's processor is kept busy by broadcasts.
-                if self.datagram(h as usize, packet, true, sched).is_some() {
-                    self.served(h as usize, packet, true, sched);
-                }
+            let host = &self.hosts[h as usize];
+            if matches!(host.life, Life::On | Life::ShuttingDown)
+                && let Some(slot) = host.slot_that_hears(port)
+            {
+                self.hand_over((h as usize, slot), packet, sched, |service, heard, desk| {
+                    let heard = &Heard { broadcast: true, ..*heard };
+                    // Served at once: nobody's processor is kept busy by broadcasts.
+                    if service.datagram(heard, desk).is_some() {
+                        service.served(heard, desk);
+                    }
+                });
                 self.rearm(h as usize, sched);
             }
         }
@@ -357,23 +339,20 @@ impl World {
     pub(super) fn receive(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         match host.life {
-            Life::Off | Life::Booting => return self.net.release(packet),
-            Life::Paused => {
-                if host.parked.len() < PARKED_MAX {
-                    host.parked.push_back(packet);
-                } else {
-                    self.net.release(packet);
-                }
-                return;
-            }
+            Life::Paused if host.parked.len() < PARKED_MAX => return host.parked.push(packet),
+            Life::Off | Life::Booting | Life::Paused => return self.net.release(packet),
             Life::On | Life::ShuttingDown => {}
         }
         let header = self.net.packet(packet).header;
         match header.transport {
-            Transport::Udp => match self.datagram(h, packet, false, sched) {
-                Some(work) => self.submit(h, work, packet, sched),
-                None => self.net.release(packet),
-            },
+            Transport::Udp => {
+                let slot = host.slot_that_hears(header.destination.port());
+                let asks = |slot| self.hand_over((h, slot), packet, sched, Service::datagram)?;
+                match slot.and_then(asks) {
+                    Some(work) => self.submit(h, work, Queued { packet, slot }, sched),
+                    None => self.net.release(packet),
+                }
+            }
             Transport::Tcp(segment) => {
                 let opens = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
                 let (port, at) = (header.destination.port(), *header.destination.ip());
@@ -383,7 +362,7 @@ impl World {
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
-                    self.submit(h, Work::Replication, packet, sched);
+                    self.submit(h, Work::Replication, Queued { packet, slot: None }, sched);
                 }
             }
         }
@@ -399,42 +378,22 @@ impl World {
         }
     }
 
-    /// A datagram for the service that hears its port; the packet stays the caller's.
-    fn datagram(
-        &mut self,
-        h: usize,
-        packet: PacketHandle,
-        broadcast: bool,
-        sched: &mut Kernel,
-    ) -> Option<Work> {
-        self.hand_over(h, packet, broadcast, sched, |service, heard, desk| {
-            service.datagram(heard, desk)
-        })
-        .flatten()
-    }
-
-    fn served(&mut self, h: usize, packet: PacketHandle, broadcast: bool, sched: &mut Kernel) {
-        self.hand_over(h, packet, broadcast, sched, |service, heard, desk| {
-            service.served(heard, desk);
-        });
-    }
-
+    /// Shows a datagram to a service; the packet stays the caller's.
+    #[inline]
     fn hand_over<R>(
         &mut self,
-        h: usize,
+        (h, slot): (usize, usize),
         packet: PacketHandle,
-        broadcast: bool,
         sched: &mut Kernel,
         act: impl FnOnce(&mut dyn Service, &Heard<'_>, &mut Desk<'_>) -> R,
     ) -> Option<R> {
         let view = self.net.packet(packet);
         let (from, to) = (view.header.source, view.header.destination);
-        let slot = self.hosts[h].slot_that_hears(to.port())?;
         // The service may send meanwhile: its datagram must not lie where packets come and go.
         let mut bytes = std::mem::take(&mut self.payload);
         bytes.clear();
         bytes.extend_from_slice(view.payload);
-        let heard = Heard { from, to, broadcast, bytes: &bytes, packet };
+        let heard = Heard { from, to, broadcast: false, bytes: &bytes, packet };
         let done = self.call(h, slot, sched, |service, desk| act(service, &heard, desk));
         self.payload = bytes;
         done
@@ -445,7 +404,13 @@ impl World {
         match self.hosts[h].life {
             Life::Booting => self.start_services(h, sched),
             Life::On | Life::ShuttingDown => {
-                self.stream_deadlines(h, sched);
+                let now = self.now(h, sched);
+                if self.hosts[h].next_of_streams() <= now.time {
+                    self.at_streams(h, sched, |hardware, _, out| {
+                        hardware.tcp.on_deadline(now, out)
+                    });
+                    self.settle(sched);
+                }
                 for slot in 0..self.hosts[h].services.len() {
                     if self.hosts[h].services[slot].next <= sched.now() {
                         self.call(h, slot, sched, |service, desk| service.on_deadline(desk));
@@ -488,14 +453,13 @@ impl World {
 
 /// Processor and streams.
 impl World {
-    fn submit(&mut self, h: usize, work: Work, packet: PacketHandle, sched: &mut Kernel) {
-        let bytes = self.net.packet(packet).payload.len();
+    fn submit(&mut self, h: usize, work: Work, queued: Queued, sched: &mut Kernel) {
+        let bytes = self.net.packet(queued.packet).payload.len();
         let Some(hardware) = &mut self.hosts[h].hardware else {
             // Whoever has no processor of its own to speak of answers at once.
-            self.served(h, packet, false, sched);
-            return self.net.release(packet);
+            return self.serve(h, queued, sched);
         };
-        if let Err(packet) = hardware.cpu.submit(work, bytes, packet) {
+        if let Err(Queued { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
             self.net.release(packet);
             return self.tell(h, What::QueueFull, sched);
         }
@@ -512,45 +476,42 @@ impl World {
 
     fn on_cpu(&mut self, h: usize, sched: &mut Kernel) {
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        if let Some((work, packet)) = hardware.cpu.finish() {
-            match work {
-                Work::Replication => self.segment(h, packet, sched),
-                _ => self.served(h, packet, false, sched),
-            }
-            self.net.release(packet);
+        if let Some(queued) = hardware.cpu.finish() {
+            self.serve(h, queued, sched);
         }
         self.start_work(h, sched);
         self.rearm(h, sched);
     }
 
-    fn segment(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
-        let view = self.net.packet(packet);
-        let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        let mut out = std::mem::take(&mut self.tcp_out);
-        hardware.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
-        self.stream_outputs(h, out, sched);
-        self.settle(sched);
-    }
-
-    fn stream_deadlines(&mut self, h: usize, sched: &mut Kernel) {
-        let now = self.now(h, sched);
-        let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        if hardware.tcp.next_deadline().is_some_and(|at| at <= now.time) {
-            let mut out = std::mem::take(&mut self.tcp_out);
-            hardware.tcp.on_deadline(now, &mut out);
-            self.stream_outputs(h, out, sched);
+    /// The processor has time for a packet.
+    fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
+        if let Some(slot) = slot {
+            self.hand_over((h, slot), packet, sched, Service::served);
+        } else {
+            let view = self.net.packet(packet);
+            let (header, bytes) = (view.header, view.payload.to_vec());
+            self.at_streams(h, sched, |at, now, out| {
+                at.tcp.handle_segment(&header, &bytes, now, out)
+            });
             self.settle(sched);
         }
+        self.net.release(packet);
     }
 
-    /// Nobody has the host's streams any more, and what waited for its processor falls.
-    pub(super) fn end_work(&mut self, h: usize, sched: &mut Kernel) {
+    /// Nobody has the host's streams any more, and what the service in this slot, or any, had waiting for the
+    /// processor falls.
+    pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        hardware.tcp = TcpStack::new(hardware.tcp_config);
+        hardware.tcp.clear();
         hardware.users.clear();
-        sched.cancel(hardware.cpu_timer);
-        let waiting: Vec<PacketHandle> = hardware.cpu.drain().collect();
-        waiting.into_iter().for_each(|packet| self.net.release(packet));
-        self.pending.retain(|(of, what)| *of != h || !matches!(what, Pending::Stream(..)));
+        self.pending.retain(|(at, what)| *at != h || !matches!(what, Pending::Stream(..)));
+        let falls = |queued: &Queued| of.is_none() || queued.slot.is_none() || queued.slot == of;
+        for queued in hardware.cpu.take_out(falls) {
+            self.net.release(queued.packet);
+        }
+        if !hardware.cpu.is_busy() {
+            sched.cancel(hardware.cpu_timer);
+            self.start_work(h, sched);
+        }
     }
 }

@@ -56,6 +56,9 @@ impl WinsServer {
 
     /// Begins what replication asked for, as far as there is room.
     pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+        if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
+            return;
+        }
         let room = self.core.profile.challenges_max.saturating_sub(self.challenges.len());
         let count = room.min(self.core.challenges_wanted.len());
         let batch: Vec<ReplicaChallenge> = self.core.challenges_wanted.drain(..count).collect();

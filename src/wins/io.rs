@@ -5,6 +5,7 @@ use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::record::{NameKind, Owner, RecordState, VersionId};
 use crate::base::ByteRange;
+use crate::wire::name_service::NamePacket;
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -30,6 +31,13 @@ pub enum WinsInput<'a> {
         from: SocketAddrV4,
         /// Its payload.
         bytes: &'a [u8],
+    },
+    /// The same, which the host has decoded because its own NetBT reads it too.
+    Decoded {
+        /// Who sent it.
+        from: SocketAddrV4,
+        /// What it says.
+        packet: &'a NamePacket<'a>,
     },
     /// A registration or refresh found `queued` others waiting, at or above the burst threshold
     /// ([`super::WinsProfile::burst_queue_size`]). It may be answered early; whether the world queues

@@ -12,7 +12,7 @@
 use super::core::{Core, VerifyRequest};
 use super::io::{About, Observation, StoreOp, WinsEvent, WinsOutput};
 use super::record::{NameRecord, Owner, RecordState, VersionId};
-use crate::base::{Now, Outbox, SimTime, WallTime};
+use crate::base::{Now, Outbox, SimTime, WallTime, earliest};
 use crate::wire::{NetbiosName, ScopeId};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -83,9 +83,10 @@ impl Scavenger {
         *self = Scavenger::default();
     }
 
+    #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         let chunk = self.pass.as_ref().map(|pass| pass.next_chunk);
-        [chunk, self.resume_at, self.next_pass, self.next_cleaning].into_iter().flatten().min()
+        earliest(&[chunk, self.resume_at, self.next_pass, self.next_cleaning])
     }
 
     /// An administrator wants a pass. It begins at once, or after the one under way.

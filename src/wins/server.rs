@@ -16,7 +16,7 @@ use super::record::{NameRecord, Owner, VersionId};
 use super::replication::Replication;
 use super::reply::{Request, too_many_addresses};
 use super::scavenge::Scavenger;
-use crate::base::{Machine, Now, Outbox, SimTime, Stream};
+use crate::base::{Machine, Now, Outbox, SimTime, Stream, earliest};
 use crate::wire::NetbiosName;
 use crate::wire::name_service::{NamePacket, Opcode};
 use std::collections::VecDeque;
@@ -190,22 +190,35 @@ impl WinsServer {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let Ok(packet) = NamePacket::decode(bytes) else { return self.malformed(from, out) };
+        match &NamePacket::decode(bytes) {
+            Ok(packet) => self.packet(from, packet, queued, now, out),
+            Err(_) => self.malformed(from, out),
+        }
+    }
+
+    fn packet(
+        &mut self,
+        from: SocketAddrV4,
+        packet: &NamePacket<'_>,
+        queued: Option<u32>,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         if packet.flags.is_response() {
-            return self.response(&packet, from, now, out);
+            return self.response(packet, from, now, out);
         }
         if packet.flags.broadcast() || self.core.paused {
             return;
         }
         let opcode = packet.flags.opcode();
         match (opcode, &packet.question) {
-            (Opcode::Query, Some(question)) => self.query(&packet, question, from, now, out),
+            (Opcode::Query, Some(question)) => self.query(packet, question, from, now, out),
             (Opcode::Unknown(_) | Opcode::Wack, _) => {}
-            _ if too_many_addresses(&packet) => {
+            _ if too_many_addresses(packet) => {
                 let (name, peer) = (packet.name().map(|(&name, _)| name), Some(*from.ip()));
                 self.core.log_about(WinsEvent::TooManyAddresses, About { name, peer }, out);
             }
-            _ => match Request::from_packet(&packet, from) {
+            _ => match Request::from_packet(packet, from) {
                 None => self.malformed(from, out),
                 Some(request) if opcode == Opcode::Release => self.core.release(request, now, out),
                 Some(request) => match queued {
@@ -294,6 +307,7 @@ impl Machine for WinsServer {
             WinsInput::Stop => return self.stop(true, now, out),
             WinsInput::ShutDown => return self.stop(false, now, out),
             WinsInput::Datagram { from, bytes } => self.datagram(from, bytes, None, now, out),
+            WinsInput::Decoded { from, packet } => self.packet(from, packet, None, now, out),
             WinsInput::Overflow { from, bytes, queued } => {
                 self.datagram(from, bytes, Some(queued), now, out);
             }
@@ -339,12 +353,11 @@ impl Machine for WinsServer {
         if !self.running {
             return None;
         }
-        let parts = [
+        earliest(&[
             self.challenges.next_deadline(),
             self.scavenger.next_deadline(),
             self.backups.next_deadline(),
             self.replication.next_deadline(),
-        ];
-        parts.into_iter().flatten().min()
+        ])
     }
 }

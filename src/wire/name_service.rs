@@ -12,7 +12,9 @@ mod codec;
 pub mod compose;
 mod node_status;
 
-pub use codec::peek;
+#[cfg(test)]
+pub(crate) use codec::DECODED;
+pub use codec::{peek, peek_is_of_member, peek_name};
 pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};
 
 use super::name::{NetbiosName, ScopeId};

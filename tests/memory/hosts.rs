@@ -4,7 +4,7 @@
 //! A run reports the program's live bytes at given moments. Two runs that differ in nothing but the number
 //! of hosts give the cost of a host.
 
-use crate::lab::plan;
+use crate::lab::{figure, plan, run};
 use crate::{alone, counting};
 use std::collections::BTreeMap;
 use winstorm::base::{SimDuration, SimTime};
@@ -76,7 +76,7 @@ fn bytes_at(seen: &BTreeMap<SimTime, i64>, time: SimTime) -> i64 {
 /// What one more host costs, between runs of 500 and of 2,000, at these hours of the run. Lists that double
 /// have nearly no room left at both numbers. More hosts would tell the same and take longer: each claim of
 /// their workgroup's name is heard by all who hold it.
-fn cost_of_a_host(text: fn(usize) -> String, hours: [u64; 2]) -> [i64; 2] {
+fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) -> [i64; N] {
     let (few, many) = (live_bytes(&text(500)), live_bytes(&text(2_000)));
     hours.map(|hour| (bytes_at(&many, at(hour)) - bytes_at(&few, at(hour))) / 1_500)
 }
@@ -104,13 +104,16 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 }
 
 #[test]
-fn a_lease_costs_its_client_and_its_server_768_bytes_at_most() {
+fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let _turn = alone();
-    let [bare, _] = cost_of_a_host(idle, [1, 23]);
-    let [soon, later] = cost_of_a_host(leased, [1, 23]);
-    println!(
-        "a host with a lease: {soon} bytes after an hour, {later} after a day; without: {bare}"
-    );
-    assert!(soon <= bare + 768, "{soon} bytes a host, {bare} without a lease");
+    // What goes with the server's memory and disk was the server's. All the rest counts for the host, its part
+    // of the plan and of the measures too.
+    let text =
+        |hosts| leased(hosts) + "[[fault]]\nat = \"22:00\"\nlasts = \"10min\"\nwipe = \"first\"\n";
+    assert_eq!(figure(&run(&text(20)), "dhcp.leases"), 20.0);
+    let [soon, later, own] = cost_of_a_host(text, [1, 21, 23]);
+    println!("a host with a lease: {own} bytes, and {} at the server", later - own);
+    assert!(own <= HOST_BYTES_MAX, "{own} bytes a host");
+    assert!((16..=384).contains(&(later - own)), "{later} bytes with the server's, {own} without");
     assert!(later <= soon + 8, "{soon} bytes a host after an hour, {later} after a day");
 }

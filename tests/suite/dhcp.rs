@@ -348,3 +348,41 @@ power_cut = "node-1"
     let both = "[[fault]]\nat = \"12min\"\npower_cut = \"node-2\"\n";
     assert!(without(&format!("{cluster}{both}")) > 0.0, "with nobody to take over");
 }
+
+#[test]
+fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
+    // A second for each of twenty relayed requests: WINS stops while most of them wait.
+    let both = "address = \"10.1.0.3\"\nwins = {}\ncpu = { query = \"1s\" }\n";
+    let text = SITES.replace("address = \"10.1.0.3\"\n", both).replace("\"3h\"", "\"10min\"")
+        + "[host.\"desk-{1..20}\"]\non = \"south\"\nboot = \"1min\"\ndhcp = true\n";
+    let served = |text: &str| crate::lab::events(text, 1, &["processor"]).len();
+    let stops = format!("{text}[[step]]\nat = \"65s\"\nstop_wins = \"dhcp\"\n");
+    let waited = figure(&run(&text), "dhcp.address_time");
+    assert!(waited > 20.0, "{waited} s");
+    assert_eq!(
+        (served(&stops), figure(&run(&stops), "dhcp.address_time")),
+        (served(&text), waited)
+    );
+}
+
+#[test]
+fn events_of_clients_and_servers_can_be_asked_for() {
+    let events = [(1003, "pc"), (1006, "pc"), (1008, "pc"), (1011, "dhcp"), (1020, "dhcp")];
+    let mut text = SITES.replace("\"3h\"", "\"20min\"")
+        + "[host.pc]\non = \"north\"\nprofile = \"w2k\"\nboot = \"2min\"\ndhcp = true\n";
+    for (id, host) in events {
+        text += &format!("[[expect]]\nreach = \"{id}\"\n");
+        text += &format!("event_logged = {{ id = {id}, hosts = \"{host}\" }}\n");
+    }
+    for (cause, wanted) in [
+        ("", &[][..]),
+        ("[[step]]\nat = \"1min\"\nshut_down = \"dhcp\"", &[1003]),
+        ("[[step]]\nat = \"9min\"\nroam = { host = \"pc\", to = \"south\" }", &[1006, 1011]),
+        ("[host.printer]\non = \"north\"\naddress = \"10.1.0.50\"", &[1008]),
+        ("[host.\"d{1..85}\"]\non = \"north\"\nboot = \"3min..9min\"\ndhcp = true", &[1020]),
+    ] {
+        let result = run(&format!("{text}{cause}\n"));
+        let logged = events.iter().map(|(id, _)| *id).filter(|id| holds(&result, &id.to_string()));
+        assert_eq!(logged.collect::<Vec<_>>(), wanted, "{cause}");
+    }
+}

@@ -40,7 +40,7 @@ pub struct LeaseOptions {
     /// The DNS domain; empty is none.
     pub domain: Box<[u8]>,
     /// WINS servers in order, the primary first.
-    pub wins_servers: Box<[Ipv4Addr]>,
+    pub wins_servers: Arc<[Ipv4Addr]>,
     /// The NetBIOS node type; `None` leaves the client as it is set up.
     pub node_type: Option<NodeType>,
     /// The NetBIOS scope.
@@ -100,7 +100,7 @@ impl Lease {
             routers: addresses(OptionCode::Router),
             dns_servers: addresses(OptionCode::DomainNameServer),
             domain: options.text(OptionCode::DomainName).unwrap_or_default().into(),
-            wins_servers: addresses(OptionCode::NetBiosNameServers),
+            wins_servers: options.addresses(OptionCode::NetBiosNameServers).collect(),
             node_type: options
                 .byte(OptionCode::NetBiosNodeType)
                 .and_then(|number| NodeType::from_number(number.into())),

@@ -28,7 +28,8 @@ pub struct DhcpClient {
     profile: Arc<ClientProfile>,
     /// The lease in use; while its address is checked, the one that will be.
     lease: Option<Lease>,
-    streams: Chance,
+    streams: Streams,
+    chance: RestingStream,
     /// When the client began to ask for an address.
     began: SimTime,
     /// What the phase waits for; [`SimTime::MAX`] is nothing.
@@ -48,21 +49,6 @@ pub struct DhcpClient {
     /// Addresses that were in use, one after the other.
     declines: u8,
 }
-
-/// A stream at rest, and what wakes it.
-#[derive(Copy, Clone, Debug)]
-struct Chance {
-    streams: Streams,
-    resting: RestingStream,
-}
-
-impl PartialEq for Chance {
-    /// Clients of one run are compared: the seed is the same.
-    fn eq(&self, other: &Chance) -> bool {
-        self.resting == other.resting
-    }
-}
-impl Eq for Chance {}
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct HostName {
@@ -86,7 +72,8 @@ impl DhcpClient {
         DhcpClient {
             profile,
             lease: None,
-            streams: Chance { streams, resting: chance },
+            streams,
+            chance,
             began: SimTime::ZERO,
             deadline: SimTime::MAX,
             wished: Ipv4Addr::UNSPECIFIED,
@@ -128,10 +115,7 @@ impl DhcpClient {
     }
 
     fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
-        let mut stream = self.streams.streams.resume(self.streams.resting);
-        let drawn = draw(&mut stream);
-        self.streams.resting = stream.rest();
-        drawn
+        self.streams.draw(&mut self.chance, draw)
     }
 
     fn datagram(&mut self, bytes: &[u8], now: Now, out: &mut Outbox<ClientOutput>) {

@@ -1,7 +1,7 @@
 //! A host that gets its address by DHCP. Its disk remembers the last lease.
 
-use super::{adapter_of, open_ports, topic_of};
-use crate::base::{Machine, Outbox, RestingStream, SimTime};
+use super::{adapter_of, events, open_ports, topic_of};
+use crate::base::{Machine, Outbox, RestingStream, SimTime, SpareOutbox};
 use crate::dhcp::{
     CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, Lease, Lost, Obtained,
     SERVER_PORT, SharedOptions,
@@ -10,7 +10,7 @@ use crate::net::{PacketHeader, SubnetId};
 use crate::scenario::{HostProfile, HostRef, Installed, WorldPlan};
 use crate::sim::cpu::Work;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Death, Desk, Ear, Heard, Life, Notice, Service, World};
+use crate::sim::{Death, Desk, Ear, Heard, Life, Notice, Service, What, World};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -36,7 +36,7 @@ pub(super) fn automatic(releases_at_shutdown: bool) -> Installed {
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
-        let profile = Arc::new(ClientProfile { releases_at_shutdown, ..version });
+        let profile = shared_profile(ClientProfile { releases_at_shutdown, ..version }, world);
         let name = &plan.hosts[host.index()].name;
         let chance = RestingStream::new(&format!("host/{name}/dhcp"));
         let computer = plan.hosts[host.index()].computer.as_bytes();
@@ -46,6 +46,16 @@ pub(super) fn automatic(releases_at_shutdown: bool) -> Installed {
         world.add_service(host.id(), Box::new(Automatic { client, remembered: None }));
     };
     Installed { is_first: true, ..Installed::new(says, install) }
+}
+
+/// The one copy of a profile for all clients that have it.
+fn shared_profile(profile: ClientProfile, world: &mut World) -> Arc<ClientProfile> {
+    let known: &mut Vec<Arc<ClientProfile>> = world.shared_mut();
+    let place = known.iter().position(|known| **known == profile).unwrap_or_else(|| {
+        known.push(Arc::new(profile));
+        known.len() - 1
+    });
+    known[place].clone()
 }
 
 fn profile_of(version: HostProfile) -> ClientProfile {
@@ -67,15 +77,14 @@ struct Automatic {
 impl Automatic {
     fn tell(&mut self, input: ClientInput<'_>, desk: &mut Desk<'_>) {
         let now = desk.now();
-        let mut out = std::mem::take(desk.shared::<Outbox<ClientOutput>>());
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
         self.client.handle(input, now, &mut out);
         self.outputs(out, desk);
     }
 
-    fn outputs(&mut self, mut out: Outbox<ClientOutput>, desk: &mut Desk<'_>) {
-        let items = std::mem::take(&mut out.items);
+    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, desk: &mut Desk<'_>) {
         let mut found = Vec::new();
-        for item in &items {
+        for item in &out.items {
             match item {
                 ClientOutput::Send { from, to, bytes } => {
                     let source = SocketAddrV4::new(*from, CLIENT_PORT);
@@ -84,9 +93,9 @@ impl Automatic {
                 }
                 ClientOutput::Configured { lease, how } => {
                     self.client.share(desk.shared::<SharedOptions>());
-                    let options = &lease.options;
+                    let options = &self.client.lease().unwrap_or(lease).options;
                     desk.notify(Notice::Network {
-                        name_servers: options.wins_servers.iter().copied().collect(),
+                        name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
                     });
                     if desk.set_address(Some(lease.address)) {
@@ -106,6 +115,11 @@ impl Automatic {
                         self.remembered = None;
                     }
                     desk.tell_news(ClientNews::Lost(*address, *why));
+                    match why {
+                        Lost::Refused => desk.tell(What::Logged(events::WAS_REFUSED)),
+                        Lost::InUse => desk.tell(What::Logged(events::IN_USE)),
+                        Lost::Expired | Lost::Released | Lost::Moved => {}
+                    }
                 }
                 ClientOutput::ProbeAddress { address } => {
                     if desk.is_answered(*address) {
@@ -117,12 +131,13 @@ impl Automatic {
                         found.push(ClientInput::RouterAnswered);
                     }
                 }
-                ClientOutput::NoServer => desk.tell_news(ClientNews::NoServer),
+                ClientOutput::NoServer => {
+                    desk.tell_news(ClientNews::NoServer);
+                    desk.tell(What::Logged(events::NO_SERVER));
+                }
             }
         }
-        out.items = items;
-        out.clear();
-        *desk.shared() = out;
+        desk.shared::<SpareOutbox<_>>().put_back(out);
         found.into_iter().for_each(|input| self.tell(input, desk));
     }
 
@@ -154,7 +169,7 @@ impl Service for Automatic {
 
     fn on_deadline(&mut self, desk: &mut Desk<'_>) {
         let now = desk.now();
-        let mut out = std::mem::take(desk.shared::<Outbox<ClientOutput>>());
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
         self.client.on_deadline(now, &mut out);
         self.outputs(out, desk);
     }

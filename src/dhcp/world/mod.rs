@@ -3,6 +3,7 @@
 
 mod checks;
 mod client;
+mod events;
 mod relay;
 mod server;
 mod watch;
@@ -26,6 +27,7 @@ pub static DHCP: Protocol = Protocol {
     watching: Watching {
         watcher: watch::begin,
         measures: &[(Heading::Network, watch::MEASURES)],
+        events: events::all,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

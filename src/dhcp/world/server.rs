@@ -2,15 +2,19 @@
 //! it runs where its group is, with the file on the shared disk.
 
 use super::relay::{Occupied, send};
-use super::{SERVERS, open_ports};
-use crate::base::{Machine, Outbox, SimTime};
-use crate::dhcp::{DhcpConfig, DhcpServer, LeaseFile, SERVER_PORT, ServerInput, ServerOutput};
+use super::{SERVERS, events, open_ports};
+use crate::base::{Machine, Outbox, SimTime, SpareOutbox};
+use crate::dhcp::{
+    DhcpConfig, DhcpServer, LeaseFile, SERVER_PORT, ServerEvent, ServerInput, ServerOutput,
+};
 use crate::registry::services::dhcp::SERVICE;
 use crate::scenario::{HostRef, Installed, WorldPlan};
 use crate::sim::cpu::Work;
 use crate::sim::disk::Drive;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Adapter, Death, Desk, Ear, HardwareSpec, Heard, Notice, Place, Service, World};
+use crate::sim::{
+    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Notice, Place, Service, What, World,
+};
 use redb::StorageBackend;
 use std::collections::VecDeque;
 use std::io;
@@ -106,15 +110,14 @@ impl Server {
     fn tell(&mut self, input: ServerInput<'_>, desk: &mut Desk<'_>) {
         let now = desk.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = std::mem::take(desk.shared::<Outbox<ServerOutput>>());
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
         server.handle(input, now, &mut out);
         self.outputs(out, desk);
     }
 
-    fn outputs(&mut self, mut out: Outbox<ServerOutput>, desk: &mut Desk<'_>) {
-        let items = std::mem::take(&mut out.items);
+    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, desk: &mut Desk<'_>) {
         let (mut answered, mut failed) = (Vec::new(), Vec::new());
-        for item in &items {
+        for item in &out.items {
             match *item {
                 ServerOutput::Send { interface, to, bytes } => {
                     send(interface, to, out.bytes(bytes), desk);
@@ -136,12 +139,17 @@ impl Server {
                         true => failed.push(ticket),
                     }
                 }
-                ServerOutput::Observe(event) => desk.tell_news(event),
+                ServerOutput::Observe(event) => {
+                    desk.tell_news(event);
+                    desk.tell(What::Logged(match event {
+                        ServerEvent::Refused { .. } => events::HAS_REFUSED,
+                        ServerEvent::NearlyFull { .. } => events::NEARLY_FULL,
+                        _ => continue,
+                    }));
+                }
             }
         }
-        out.items = items;
-        out.clear();
-        *desk.shared() = out;
+        desk.shared::<SpareOutbox<_>>().put_back(out);
         for address in answered {
             self.tell(ServerInput::ProbeAnswered { address }, desk);
         }
@@ -207,7 +215,7 @@ impl Service for Server {
         }
         let now = desk.now();
         let Some(server) = &mut self.server else { return };
-        let mut out = std::mem::take(desk.shared::<Outbox<ServerOutput>>());
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
         server.on_deadline(now, &mut out);
         self.outputs(out, desk);
     }

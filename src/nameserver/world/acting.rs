@@ -7,9 +7,9 @@ use crate::nameserver::{Effects, Scratch, Turned};
 use crate::nbt::world::{EVENTS, NbtNews};
 use crate::nbt::{NameState, NbtOutput, Resolution};
 use crate::net::{InterfaceId, PacketHeader};
-use crate::sim::{Adapter, Desk, LogEntry, NameIs, Notice, StreamNews, What};
+use crate::sim::{Adapter, Desk, LogEntry, NameIs, Notice, What};
 use crate::wins::world::WinsNews;
-use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsOutput};
+use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use crate::wire::name_service::PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -17,48 +17,28 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 pub(super) struct Acting<'a, 'd> {
     pub(super) desk: &'a mut Desk<'d>,
     /// The number and the interface of a further address.
-    further: Option<(u16, InterfaceId)>,
+    pub(super) further: Option<(u16, InterfaceId)>,
     /// If the WINS server stands here.
-    wins: Option<&'a mut WinsPart>,
+    pub(super) wins: Option<&'a mut WinsPart>,
     pub(super) after: After,
-    /// Taken from where all hosts share it, and given back when the machines are done.
-    scratch: Scratch,
 }
 
 /// What has to follow once the machines are done.
 #[derive(Default)]
 pub(super) struct After {
-    /// Streams that came to nothing.
-    pub(super) streams: Vec<(StreamId, StreamNews<'static>)>,
-    pub(super) backed_up: bool,
+    /// What came at once of what the server asked for.
+    pub(super) inputs: Vec<WinsInput<'static>>,
     /// The server has failed.
     pub(super) failed: bool,
     /// NetBT has released its names.
     pub(super) stopped: bool,
 }
 
-impl<'a, 'd> Acting<'a, 'd> {
-    pub(super) fn new(
-        desk: &'a mut Desk<'d>,
-        further: Option<(u16, InterfaceId)>,
-        wins: Option<&'a mut WinsPart>,
-    ) -> Acting<'a, 'd> {
-        let scratch = std::mem::take(desk.shared());
-        Acting { desk, further, wins, after: After::default(), scratch }
-    }
-
-    /// The machines are done.
-    pub(super) fn end(self) -> After {
-        *self.desk.shared() = self.scratch;
-        self.after
-    }
-
-    /// Where a datagram to this address leaves from.
-    fn way_to(&self, to: Ipv4Addr) -> Adapter {
-        match self.further {
-            Some((_, interface)) => self.desk.place_of(interface),
-            None => self.desk.way_to(to),
-        }
+impl Acting<'_, '_> {
+    /// Where a datagram leaves from: a further address has one way, among the host's own there is a choice.
+    #[inline]
+    fn way(&self, choose: impl FnOnce(&Desk<'_>) -> Adapter) -> Adapter {
+        self.further.map_or_else(|| choose(self.desk), |(_, at)| self.desk.place_of(at))
     }
 
     fn send_from(&mut self, way: Adapter, to: SocketAddrV4, bytes: &[u8]) {
@@ -69,21 +49,17 @@ impl<'a, 'd> Acting<'a, 'd> {
 
 impl Effects for Acting<'_, '_> {
     fn scratch(&mut self) -> &mut Scratch {
-        &mut self.scratch
+        self.desk.shared()
     }
 
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
         match *output {
             NbtOutput::Send { to, bytes } => {
-                self.send_from(self.way_to(*to.ip()), to, out.bytes(bytes));
+                self.send_from(self.way(|desk| desk.way_to(*to.ip())), to, out.bytes(bytes));
             }
             NbtOutput::Broadcast { from, bytes } => {
-                let own = self.further.is_none();
-                let found = own.then(|| self.desk.adapters().find(|(.., own)| *own == from));
-                let way = found.flatten().unwrap_or_else(|| match self.further {
-                    Some((_, interface)) => self.desk.place_of(interface),
-                    None => self.desk.adapter(),
-                });
+                let found = self.desk.adapters().find(|(.., own)| *own == from);
+                let way = self.way(|desk| found.unwrap_or(desk.adapter()));
                 let to = SocketAddrV4::new(self.desk.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }
@@ -132,19 +108,13 @@ impl Effects for Acting<'_, '_> {
     }
 
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
-        let way = match (&self.wins, self.further) {
-            (Some(wins), None) => wins.way_to(to, self.desk),
-            _ => self.way_to(*to.ip()),
-        };
-        self.send_from(way, to, bytes);
+        let Some(wins) = &self.wins else { return };
+        self.send_from(self.way(|desk| wins.way_to(to, desk)), to, bytes);
     }
 
     fn multicast(&mut self, to: SocketAddrV4, ttl: u8, bytes: &[u8]) {
         // Routers here know no multicast groups: it stays in its subnet, as a broadcast.
-        let way = match self.further {
-            Some((_, interface)) => self.desk.place_of(interface),
-            None => self.desk.adapter(),
-        };
+        let way = self.way(|desk| desk.adapter());
         let everybody = SocketAddrV4::new(self.desk.broadcast_of(way.1), to.port());
         let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), everybody);
         self.desk.send(way.0, &PacketHeader { ttl, ..header }, bytes);
@@ -171,7 +141,7 @@ impl Effects for Acting<'_, '_> {
         };
         match self.desk.connect(local, to) {
             Some(opened) => drop(wins.outgoing.insert(stream, opened)),
-            None => self.after.streams.push((stream, StreamNews::Refused)),
+            None => self.after.inputs.push(WinsInput::StreamRefused { stream }),
         }
     }
 
@@ -181,7 +151,7 @@ impl Effects for Acting<'_, '_> {
         if !self.desk.stream_send(tcp, bytes) {
             // The peer has gone, or takes nothing any more: the stream is of no use.
             wins.outgoing.remove(&stream);
-            self.after.streams.push((stream, StreamNews::Closed));
+            self.after.inputs.push(WinsInput::StreamClosed { stream });
         }
     }
 
@@ -194,7 +164,10 @@ impl Effects for Acting<'_, '_> {
     }
 
     fn backup(&mut self, reason: BackupReason) {
-        self.after.backed_up |= reason != BackupReason::AtStop;
+        if reason != BackupReason::AtStop {
+            // Copying the files takes no time here.
+            self.after.inputs.push(WinsInput::BackupDone { ok: true });
+        }
     }
 
     fn failed(&mut self) {

@@ -1,13 +1,13 @@
 //! What programs, users and administrators ask of a simulated host's names, and what those who watch see.
 
-use super::{At, Names};
+use super::{At, Names, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::nbt::world::NbtNews;
 use crate::nbt::{NbtClient, NbtInput};
 use crate::registry::Registry;
 use crate::registry::services::wins::WinsSettings;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Desk, HardwareSpec, Host, HostId, Life, World};
+use crate::sim::{Desk, HardwareSpec, Host, HostId, Life, Service, World};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
 
 /// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
@@ -21,9 +21,10 @@ pub fn install_names(
 ) {
     let wins = wins.map(|(install, hardware)| {
         world.add_hardware(id, hardware, path, sched);
-        (install, format!("{path}/wins"))
+        WinsPart::new(install, path)
     });
-    world.add_service(id, Box::new(Names::new(netbt, wins)));
+    let install = netbt.map(Box::new);
+    world.add_service(id, Box::new(Names { install, wins, ..Names::default() }));
 }
 
 /// Installs the server of a cluster on a node, where it starts as a resource. Before the first boot.
@@ -36,7 +37,8 @@ pub fn install_clustered_wins(
 ) {
     world.add_hardware(id, hardware, path, sched);
     world.with(id, sched, |names: &mut Names, desk| {
-        names.install_clustered(install, format!("{path}/wins"), desk);
+        names.wins = Some(WinsPart::new(WinsInstall { clustered: true, ..install }, path));
+        names.set_up(desk);
     });
 }
 

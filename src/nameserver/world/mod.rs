@@ -8,6 +8,8 @@ mod acting;
 mod asked;
 mod ports;
 pub(crate) mod scenario;
+#[cfg(test)]
+mod tests;
 mod wins;
 
 pub use asked::{install_clustered_wins, install_names};
@@ -15,14 +17,14 @@ pub use ports::open_ports;
 pub use wins::{DATABASE_FILE, ServiceStop};
 
 use super::netbt_keys::NetBtKeys;
-use super::{NameHost, NbtInstall, WinsInstall, Work};
-use crate::base::SimTime;
+use super::{NameHost, NbtInstall};
+use crate::base::{SimTime, earliest};
 use crate::nbt::world::NbtNews;
 use crate::nbt::{NbtClient, NbtConfig, NbtInput};
-use crate::net::{InterfaceId, StreamId, SubnetId};
+use crate::net::{InterfaceId, StreamEvent, StreamId, SubnetId};
 use crate::registry::services::wins::SERVICE as WINS;
-use crate::sim::cpu::{NAME_CHANGES, Work as Cpu};
-use crate::sim::{Death, Desk, Heard, Host, Life, Notice, Service, StreamNews};
+use crate::sim::cpu::{NAME_CHANGES, Work};
+use crate::sim::{Death, Desk, Heard, Host, Life, Notice, Service};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use crate::wire::name_service::{NodeType, PORT};
@@ -32,7 +34,7 @@ use std::sync::Arc;
 use wins::WinsPart;
 
 /// NetBT, and WINS where it is installed, on a simulated host.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Names {
     install: Option<Box<NbtInstall>>,
     /// What the registry said of NetBT when the host was set up.
@@ -64,31 +66,15 @@ enum At {
 }
 
 impl Names {
-    /// Port 137 of a host on which this is installed. `path` begins the chance of its WINS service.
-    fn new(netbt: Option<NbtInstall>, wins: Option<(WinsInstall, String)>) -> Names {
-        Names {
-            install: netbt.map(Box::new),
-            keys: None,
-            learnt: None,
-            own: NameHost::default(),
-            further: Vec::new(),
-            wins: wins.map(|(install, path)| Box::new(WinsPart::new(install, path))),
-        }
-    }
-
-    fn install_clustered(&mut self, install: WinsInstall, path: String, desk: &mut Desk<'_>) {
-        self.wins = Some(Box::new(WinsPart::new(WinsInstall { clustered: true, ..install }, path)));
-        self.set_up(desk);
-    }
-
     /// The host's own NetBT, while the host runs.
     pub fn netbt(&self) -> Option<&NbtClient> {
         self.own.netbt()
     }
 
     /// The WINS server, while it runs.
+    #[inline]
     pub fn wins(&self) -> Option<&WinsServer> {
-        self.at(self.seat()).and_then(NameHost::wins)
+        self.beside_wins().wins()
     }
 
     /// Why WINS is not running, if its host is up and it is not.
@@ -101,15 +87,16 @@ impl Names {
         self.wins.as_ref().is_some_and(|part| part.install.clustered)
     }
 
-    fn at(&self, at: At) -> Option<&NameHost> {
-        match at {
-            At::Own => Some(&self.own),
-            At::Further(place) => self.further.get(place).map(|further| &further.host),
+    /// The machines beside which the WINS server stands.
+    #[inline]
+    fn beside_wins(&self) -> &NameHost {
+        match self.seat() {
+            At::Own => &self.own,
+            At::Further(place) => &self.further[place].host,
         }
     }
 
-    /// The machines beside which the WINS server stands.
-    fn server_host(&mut self) -> &mut NameHost {
+    fn beside_wins_mut(&mut self) -> &mut NameHost {
         match self.seat() {
             At::Own => &mut self.own,
             At::Further(place) => &mut self.further[place].host,
@@ -117,6 +104,7 @@ impl Names {
     }
 
     /// Where the WINS server stands.
+    #[inline]
     fn seat(&self) -> At {
         let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
         let seat = place.and_then(|p| self.further.iter().position(|f| f.interface == p.interface));
@@ -131,7 +119,7 @@ impl Names {
         input: impl FnOnce(&mut NameHost, crate::base::Now, &mut Acting<'_, '_>),
     ) {
         let now = desk.now();
-        let has_wins = at == self.seat();
+        let has_wins = self.wins.is_some() && at == self.seat();
         let (host, further) = match at {
             At::Own => (&mut self.own, None),
             At::Further(place) => match self.further.get_mut(place) {
@@ -140,19 +128,11 @@ impl Names {
             },
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
-        let mut fx = Acting::new(desk, further, wins);
+        let mut fx = Acting { desk, further, wins, after: Default::default() };
         input(host, now, &mut fx);
-        let after = fx.end();
-        for (stream, news) in after.streams {
-            let input = match news {
-                StreamNews::Refused => WinsInput::StreamRefused { stream },
-                _ => WinsInput::StreamClosed { stream },
-            };
-            self.tell_wins(input, desk);
-        }
-        if after.backed_up {
-            // Copying the files takes no time here.
-            self.tell_wins(WinsInput::BackupDone { ok: true }, desk);
+        let after = fx.after;
+        if !after.inputs.is_empty() {
+            after.inputs.into_iter().for_each(|input| self.tell_wins(input, desk));
         }
         if after.failed {
             return self.wins_fell(ServiceStop::Fault, desk);
@@ -191,14 +171,6 @@ impl Names {
         learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
     }
 
-    /// The client's configuration, if the network names another node type than until now.
-    fn other_node_type(&self, desk: &mut Desk<'_>) -> Option<Arc<NbtConfig>> {
-        let (install, config) = (self.install.as_ref()?, self.own.netbt()?.config());
-        let plain = &install.plain.0;
-        let is_new = plain.node_type.is_none() && self.learnt.as_ref()?.1 != config.node_type;
-        is_new.then(|| self.config(config.clone(), plain, desk))
-    }
-
     /// How names are resolved: as was set, or else as the network says.
     fn config(
         &self,
@@ -222,17 +194,16 @@ impl Names {
         made
     }
 
-    /// The names that are held at an address are listened for, or are not any more.
-    fn listen(&self, at: At, on: SubnetId, listens: bool, desk: &mut Desk<'_>) {
-        let netbt = self.at(at).and_then(NameHost::netbt);
-        for own in netbt.into_iter().flat_map(NbtClient::owned_names) {
-            ports::listen(desk, on, &own.name, own.kind, listens);
-        }
+    /// The place of a further address.
+    fn place_of(&self, number: u16) -> Option<usize> {
+        self.further.iter().position(|further| further.number == number)
     }
+}
 
-    fn stop_listening(&self, desk: &mut Desk<'_>) {
-        let adapters: Vec<SubnetId> = desk.adapters().map(|(_, on, _)| on).collect();
-        adapters.into_iter().for_each(|on| self.listen(At::Own, on, false, desk));
+/// The names that are held at an address are listened for, or are not any more.
+fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut Desk<'_>) {
+    for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
+        ports::listen(desk, on, &own.name, own.kind, listens);
     }
 }
 
@@ -245,13 +216,12 @@ impl Service for Names {
         name == WINS && self.is_clustered()
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Cpu> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
         let (from, to, bytes) = (heard.from, *heard.to.ip(), heard.bytes);
         if heard.to.port() == DISCOVERY_PORT {
-            if heard.broadcast && !desk.reaches_host(heard) {
-                return None;
+            if !heard.broadcast || desk.reaches_host(heard) {
+                self.tell_wins(WinsInput::Discovery { from, bytes }, desk);
             }
-            self.tell_wins(WinsInput::Discovery { from, bytes }, desk);
             return None;
         }
         let input = || NbtInput::Datagram { from, broadcast: heard.broadcast, bytes };
@@ -268,21 +238,18 @@ impl Service for Names {
         }
         let is_at = |further: &Further| desk.place_of(further.interface).2 == to;
         let at = self.further.iter().position(is_at).map_or(At::Own, At::Further);
-        if !self.wins_hears(at, to, desk.adapter().2) {
+        let (first, runs) = (desk.adapter().2, at == self.seat() && self.wins().is_some());
+        let Some(part) = self.wins.as_mut().filter(|part| runs && part.hears(to, first)) else {
             self.tell_netbt(at, input(), desk);
             return None;
-        }
-        self.note_asked_adapter(from, to, desk.adapter().2);
+        };
+        part.note_asked_adapter(from, to, first);
         let waiting = desk.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
         let mut work = None;
         self.act(at, desk, |host, now, fx| {
             work = host.arrives(from, bytes, waiting as u32, now, fx);
         });
-        work.map(|work| match work {
-            Work::Registration => Cpu::Registration,
-            Work::Release => Cpu::Release,
-            Work::Query => Cpu::Query,
-        })
+        work
     }
 
     fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
@@ -294,26 +261,27 @@ impl Service for Names {
         port == DISCOVERY_PORT && part.is_some_and(|part| !part.hears(at, host.address()))
     }
 
-    fn stream(&mut self, stream: StreamId, news: StreamNews<'_>, desk: &mut Desk<'_>) {
-        let Some(number) = self.wins.as_mut().and_then(|part| part.number_of(stream, &news)) else {
-            return;
-        };
-        let input = match news {
-            StreamNews::Connected => WinsInput::StreamConnected { stream: number },
-            StreamNews::Refused => WinsInput::StreamRefused { stream: number },
-            StreamNews::Opened(peer) => {
-                WinsInput::StreamOpened { stream: number, peer: *peer.ip() }
-            }
-            StreamNews::Data(bytes) => WinsInput::StreamData { stream: number, bytes },
-            StreamNews::Closed => WinsInput::StreamClosed { stream: number },
+    fn stream(&mut self, stream: StreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
+        use StreamEvent::*;
+        let Some(part) = &mut self.wins else { return };
+        let stream = part.number_of(stream, event.is_last());
+        let input = match event {
+            Connected => WinsInput::StreamConnected { stream },
+            Refused => WinsInput::StreamRefused { stream },
+            Opened(peer, _) => WinsInput::StreamOpened { stream, peer: *peer.ip() },
+            Data(bytes) => WinsInput::StreamData { stream, bytes },
+            Closed | Reset | TimedOut => WinsInput::StreamClosed { stream },
         };
         self.tell_wins(input, desk);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let hosts = std::iter::once(&self.own).chain(self.further.iter().map(|f| &f.host));
         let wins = self.wins.as_ref().map(|part| part.next_deadline());
-        hosts.filter_map(NameHost::next_deadline).chain(wins).min()
+        let mut next = earliest(&[self.own.next_deadline(), wins]);
+        for further in &self.further {
+            next = earliest(&[next, further.host.next_deadline()]);
+        }
+        next
     }
 
     fn on_deadline(&mut self, desk: &mut Desk<'_>) {
@@ -364,7 +332,9 @@ impl Service for Names {
     }
 
     fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
-        self.stop_listening(desk);
+        for (_, on, _) in Vec::from_iter(desk.adapters()) {
+            listen(&self.own, on, false, desk);
+        }
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead machine does not.
             place.lease.give_up();
@@ -374,7 +344,7 @@ impl Service for Names {
             part.place = None;
         }
         for further in std::mem::take(&mut self.further) {
-            self.forget(&further, desk);
+            listen(&further.host, desk.place_of(further.interface).1, false, desk);
         }
         self.own = NameHost::default();
     }
@@ -392,7 +362,7 @@ impl Service for Names {
     fn moved(&mut self, from: SubnetId, desk: &mut Desk<'_>) {
         let runs_wins = self.wins().is_some();
         for (on, listens) in [(from, false), (desk.adapter().1, true)] {
-            self.listen(At::Own, on, listens, desk);
+            listen(&self.own, on, listens, desk);
             ports::listen_for_servers(desk, on, listens && runs_wins);
         }
         if matches!(desk.life(), Life::On | Life::ShuttingDown) {
@@ -403,44 +373,42 @@ impl Service for Names {
     fn notice(&mut self, notice: &Notice, desk: &mut Desk<'_>) {
         match *notice {
             Notice::AddressUp { number, interface, has_names } => {
-                self.address_up(number, interface, has_names, desk);
+                // No two clients of a host begin with the same transaction ids.
+                let ids =
+                    (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
+                let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
+                let own = self.own.netbt().filter(|_| has_names);
+                let netbt = own.map(|own| own.for_address(desk.place_of(interface).2, ids));
+                self.further.push(Further { number, interface, host: NameHost::new(netbt) });
+                self.tell_netbt(At::Further(self.further.len() - 1), NbtInput::Boot, desk);
             }
             Notice::AddressDown { number, .. } => {
-                let place = self.further.iter().position(|further| further.number == number);
-                if let Some(place) = place {
-                    let further = self.further.remove(place);
-                    self.forget(&further, desk);
-                }
+                let Some(place) = self.place_of(number) else { return };
+                // Names that are still there are not released.
+                let gone = self.further.remove(place);
+                listen(&gone.host, desk.place_of(gone.interface).1, false, desk);
             }
             Notice::Name { number, name, wanted } => {
-                let place = self.further.iter().position(|further| further.number == number);
-                let kind = crate::nbt::NameKind::Unique;
+                let Some(place) = self.place_of(number) else { return };
                 let input = match wanted {
-                    true => NbtInput::AddName { name, kind },
+                    true => NbtInput::AddName { name, kind: crate::nbt::NameKind::Unique },
                     false => NbtInput::RemoveName { name },
                 };
-                if let Some(place) = place {
-                    self.tell_netbt(At::Further(place), input, desk);
-                }
+                self.tell_netbt(At::Further(place), input, desk);
             }
             Notice::Network { ref name_servers, node_type } => {
                 self.learnt = Some(Box::new((name_servers.clone(), node_type)));
-                let set = self.install.as_ref().map(|install| install.servers.clone());
-                if self.own.netbt().is_some()
-                    && let Some(set) = set
-                {
-                    let servers = self.servers(&set);
-                    let used = |names: &Names| names.own.netbt()?.current_server();
-                    let from = used(self);
-                    if let Some(config) = self.other_node_type(desk) {
-                        self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
-                    }
-                    self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
-                    if let (Some(from), Some(to)) =
-                        (from, used(self).filter(|to| Some(*to) != from))
-                    {
-                        desk.tell_news(NbtNews::ServerSwitched { from, to });
-                    }
+                let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };
+                let (servers, from) = (self.servers(&install.servers), netbt.current_server());
+                let (plain, config) = (&install.plain.0, netbt.config());
+                if plain.node_type.is_none() && node_type != config.node_type {
+                    let config = self.config(config.clone(), plain, desk);
+                    self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+                }
+                self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
+                let to = self.netbt().and_then(NbtClient::current_server);
+                if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
+                    desk.tell_news(NbtNews::ServerSwitched { from, to });
                 }
             }
             Notice::Run(ref name, Some(ref place)) if self.is_called(name) => {
@@ -448,33 +416,6 @@ impl Service for Names {
             }
             Notice::Halt(ref name, how) if self.is_called(name) => self.halt_wins(how, desk),
             _ => {}
-        }
-    }
-}
-
-/// Further addresses.
-impl Names {
-    fn address_up(
-        &mut self,
-        number: u16,
-        interface: InterfaceId,
-        has_names: bool,
-        desk: &mut Desk<'_>,
-    ) {
-        // No two clients of a host begin with the same transaction ids.
-        let ids = (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
-        let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
-        let own = self.own.netbt().filter(|_| has_names);
-        let netbt = own.map(|own| own.for_address(desk.place_of(interface).2, ids));
-        self.further.push(Further { number, interface, host: NameHost::new(netbt) });
-        self.tell_netbt(At::Further(self.further.len() - 1), NbtInput::Boot, desk);
-    }
-
-    /// The address is gone; names that are still there are not released.
-    fn forget(&self, further: &Further, desk: &mut Desk<'_>) {
-        let on = desk.place_of(further.interface).1;
-        for own in further.host.netbt().into_iter().flat_map(NbtClient::owned_names) {
-            ports::listen(desk, on, &own.name, own.kind, false);
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::net::SubnetId;
 use crate::sim::{Concerns, Desk, Ear, World};
 use crate::wire::NetbiosName;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
-use crate::wire::name_service::{NamePacket, Opcode, PORT};
+use crate::wire::name_service::{PORT, peek_is_of_member, peek_name};
 
 /// What all WINS servers listen for on the port of their announcements.
 const SERVERS: [u8; 16] = [0; 16];
@@ -39,28 +39,10 @@ pub(super) fn listen_for_servers(desk: &mut Desk<'_>, on: SubnetId, listens: boo
 
 /// A message of the name service is about a name.
 fn about(payload: &[u8]) -> Concerns {
-    let Ok(packet) = NamePacket::decode(payload) else { return Concerns::Nobody };
-    let name = match (&packet.question, &packet.answer) {
-        (Some(question), _) => question.name,
-        (None, Some(answer)) => match &answer.name {
-            Some((name, _)) => *name,
-            None => return Concerns::Nobody,
-        },
-        (None, None) => return Concerns::Nobody,
-    };
-    match comes_or_goes(&packet) {
-        true => Concerns::Alone(*name.as_bytes()),
-        false => Concerns::All(*name.as_bytes()),
+    match peek_name(payload) {
+        // Members let others come and go (RFC 1002 5.1.1.5).
+        Some(name) if peek_is_of_member(payload) => Concerns::Alone(*name.as_bytes()),
+        Some(name) => Concerns::All(*name.as_bytes()),
+        None => Concerns::Nobody,
     }
-}
-
-/// Whether a message only says that somebody comes into a group or leaves it, which its members let pass
-/// (RFC 1002 5.1.1.5).
-fn comes_or_goes(packet: &NamePacket<'_>) -> bool {
-    let is_claim = matches!(
-        packet.flags.opcode(),
-        Opcode::Registration | Opcode::MultihomedRegistration | Opcode::Release
-    );
-    let entry = packet.additional.as_ref().and_then(|record| record.entries().next());
-    is_claim && !packet.flags.is_response() && entry.is_some_and(|entry| entry.flags.is_group())
 }

@@ -10,7 +10,7 @@ use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
 use crate::net::StreamId as TcpStreamId;
 use crate::registry::services::wins::{SERVICE as WINS, WinsSettings};
 use crate::sim::disk::Drive;
-use crate::sim::{Adapter, Death, Desk, LogEntry, Notice, Place, StreamNews, What};
+use crate::sim::{Adapter, Death, Desk, LogEntry, Notice, Place, What};
 use crate::wins::world::{RecordLook, WinsNews};
 use crate::wins::{
     About, CommitMode, Observation, StreamId, WinsConfig, WinsEvent, WinsInput, WinsProfile,
@@ -59,9 +59,9 @@ pub(super) struct WinsPart {
 }
 
 impl WinsPart {
-    pub(super) fn new(install: WinsInstall, path: String) -> WinsPart {
-        WinsPart {
-            path,
+    pub(super) fn new(install: WinsInstall, host_path: &str) -> Box<WinsPart> {
+        Box::new(WinsPart {
+            path: format!("{host_path}/wins"),
             store: None,
             stopped: None,
             place: None,
@@ -73,7 +73,7 @@ impl WinsPart {
             touched: Vec::new(),
             profile: install.config.profile.clone(),
             install,
-        }
+        })
     }
 
     pub(super) fn next_deadline(&self) -> SimTime {
@@ -83,6 +83,15 @@ impl WinsPart {
     /// Whether a server that runs beside the host's own NetBT hears what comes to this address of the host.
     pub(super) fn hears(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
         self.place.is_some() || at == first || !self.profile.serves_first_adapter
+    }
+
+    /// Remembers which adapter a client asks, if it is not the first: there it waits for the answer.
+    pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
+        if to != first && self.place.is_none() {
+            self.asked_beside.insert(from, to);
+        } else if !self.asked_beside.is_empty() {
+            self.asked_beside.remove(&from);
+        }
     }
 
     /// Where an answer leaves from.
@@ -101,16 +110,12 @@ impl WinsPart {
     }
 
     /// The server's number of a stream of the stack. What has ended is forgotten.
-    pub(super) fn number_of(
-        &mut self,
-        stream: TcpStreamId,
-        news: &StreamNews<'_>,
-    ) -> Option<StreamId> {
+    pub(super) fn number_of(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
         let outgoing = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream).map(|(&n, _)| n);
-        if let (Some(number), StreamNews::Refused | StreamNews::Closed) = (outgoing, news) {
+        if let Some(number) = outgoing.filter(|_| has_ended) {
             self.outgoing.remove(&number);
         }
-        Some(outgoing.unwrap_or(StreamId(stream.0)))
+        outgoing.unwrap_or(StreamId(stream.0))
     }
 
     /// The stack's number of a stream of the server.
@@ -171,6 +176,9 @@ impl Names {
     /// The server has acted: tells how the touched records look now, and commits what it stored.
     pub(super) fn after_wins(&mut self, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
+        if part.touched.is_empty() {
+            return self.commit_soon(desk);
+        }
         let mut touched = std::mem::take(&mut part.touched);
         touched.sort_unstable();
         touched.dedup();
@@ -190,7 +198,7 @@ impl Names {
     /// Something was handed to the store: commit at once (strict, and the first reserve of version ids,
     /// without which nothing can be registered) or together with what follows (lazy).
     fn commit_soon(&mut self, desk: &mut Desk<'_>) {
-        let Some(host) = self.at(self.seat()) else { return };
+        let host = self.beside_wins();
         let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
             return;
         };
@@ -211,7 +219,7 @@ impl Names {
             return self.wins_failed(&error.to_string(), desk);
         }
         part.written_at = part.submit(desk).unwrap_or(desk.time());
-        self.server_host().commit();
+        self.beside_wins_mut().commit();
     }
 
     pub(super) fn wins_deadlines(&mut self, desk: &mut Desk<'_>) {
@@ -229,7 +237,7 @@ impl Names {
         let Some(part) = &mut self.wins else { return };
         if part.commit_at <= now {
             part.commit_at = SimTime::MAX;
-            let host = self.server_host();
+            let host = self.beside_wins_mut();
             host.calm_down();
             if host.is_dirty() && !host.is_committing() {
                 self.commit(desk);
@@ -252,22 +260,6 @@ impl Names {
 
 /// Life and death.
 impl Names {
-    /// Whether WINS runs and hears what is sent to this address.
-    pub(super) fn wins_hears(&self, at: At, to: Ipv4Addr, first: Ipv4Addr) -> bool {
-        let part = self.wins.as_ref().filter(|_| at == self.seat() && self.wins().is_some());
-        part.is_some_and(|part| part.hears(to, first))
-    }
-
-    /// Remembers which adapter a client asks, if it is not the first: there it waits for the answer.
-    pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
-        let Some(part) = &mut self.wins else { return };
-        if to != first && part.place.is_none() {
-            part.asked_beside.insert(from, to);
-        } else if !part.asked_beside.is_empty() {
-            part.asked_beside.remove(&from);
-        }
-    }
-
     /// Starts the service: at once, or later as installed.
     pub(super) fn start_wins_in_time(&mut self, desk: &mut Desk<'_>) {
         match &mut self.wins {
@@ -312,7 +304,7 @@ impl Names {
         let mut wins = WinsServer::new(config, chance);
         wins.load(loaded);
         let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
-        self.server_host().install(wins);
+        self.beside_wins_mut().install(wins);
         desk.accept_streams(REPLICATION_PORT);
         ports::listen_for_servers(desk, desk.adapter().1, true);
         desk.tell_news(WinsNews::Up);
@@ -358,7 +350,7 @@ impl Names {
         part.asked_beside.clear();
         (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
         part.start_at = SimTime::MAX;
-        self.server_host().remove_server();
+        self.beside_wins_mut().remove_server();
         if ran {
             desk.end_work();
             ports::listen_for_servers(desk, desk.adapter().1, false);

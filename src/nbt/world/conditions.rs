@@ -284,8 +284,7 @@ fn by_lookups(
         Vec::new(),
         How::Lookup(Box::new(move |ended| {
             let asked = name.is_none_or(|name| name == ended.name);
-            (asked && hosts.binary_search(&HostRef(ended.lookup.client)).is_ok())
-                .then(|| holds(ended))
+            (asked && HostRef(ended.lookup.client).place_in(&hosts).is_some()).then(|| holds(ended))
         })),
     )
 }

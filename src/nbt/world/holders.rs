@@ -5,68 +5,68 @@ use crate::net::SubnetId;
 use crate::scenario::HostRef;
 use crate::sim::{HostId, World};
 use crate::wire::{NetbiosName, Suffix};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Live hosts that hold a unique name as registered.
 #[derive(Debug, Default)]
 pub struct NameHolders {
-    holders: BTreeMap<NetbiosName, Vec<HostRef>>,
-    by: BTreeMap<HostRef, Vec<NetbiosName>>,
-    /// Names held by more than one live host, 1D names left out.
-    contested: u32,
-    /// The 1D names that are held; each subnet may have a holder of its own.
-    masters: BTreeSet<NetbiosName>,
+    /// Who has held each name longest. Nearly all have one holder, who needs no list.
+    first: BTreeMap<NetbiosName, HostRef>,
+    /// All holders of the names that have more than one.
+    several: BTreeMap<NetbiosName, Vec<HostRef>>,
+    /// By host.
+    by: Vec<Vec<NetbiosName>>,
 }
 
 impl NameHolders {
     /// Who holds a name.
     pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
-        self.holders.get(name).map_or(&[], Vec::as_slice)
+        let only = || self.first.get(name).map_or(&[][..], std::slice::from_ref);
+        self.several.get(name).map_or_else(only, Vec::as_slice)
     }
 
     /// The names that a host holds.
     pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
-        self.by.get(&host).cloned().unwrap_or_default()
+        self.by.get(host.index()).cloned().unwrap_or_default()
     }
 
     /// Every name that somebody holds.
     pub fn names(&self) -> impl Iterator<Item = &NetbiosName> {
-        self.holders.keys()
+        self.first.keys()
     }
 
     /// A host holds a name from now on.
     pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
-        let holders = self.holders.entry(name).or_default();
-        if !holders.contains(&host) {
-            holders.push(host);
-            match name.suffix() {
-                Suffix::LOCAL_MASTER => _ = self.masters.insert(name),
-                _ => self.contested += u32::from(holders.len() == 2),
-            }
-            self.by.entry(host).or_default().push(name);
+        self.by.resize_with(self.by.len().max(host.index() + 1), Vec::new);
+        if self.by[host.index()].contains(&name) {
+            return;
+        }
+        self.by[host.index()].push(name);
+        let first = *self.first.entry(name).or_insert(host);
+        if first != host {
+            self.several.entry(name).or_insert_with(|| vec![first]).push(host);
         }
     }
 
     /// A host does not hold a name any more.
     pub fn let_go(&mut self, host: HostRef, name: NetbiosName) {
-        if let Some(own) = self.by.get_mut(&host) {
-            own.retain(|own| *own != name);
-        }
-        let Some(holders) = self.holders.get_mut(&name) else { return };
-        let Some(place) = holders.iter().position(|&h| h == host) else { return };
-        holders.remove(place);
-        if name.suffix() != Suffix::LOCAL_MASTER {
-            self.contested -= u32::from(holders.len() == 1);
-        }
-        if holders.is_empty() {
-            self.holders.remove(&name);
-            self.masters.remove(&name);
+        let Some(own) = self.by.get_mut(host.index()).filter(|own| own.contains(&name)) else {
+            return;
+        };
+        own.retain(|own| *own != name);
+        self.first.remove(&name);
+        if let Some(mut others) = self.several.remove(&name) {
+            others.retain(|&other| other != host);
+            self.first.insert(name, others[0]);
+            if others.len() > 1 {
+                self.several.insert(name, others);
+            }
         }
     }
 
     /// Whether any name has two live holders that clash.
     pub fn any_contested(&self, world: &World) -> bool {
-        self.contested > 0 || self.masters.iter().any(|name| self.is_contested(name, world))
+        self.several.keys().any(|name| self.is_contested(name, world))
     }
 
     /// Whether a unique name has two live holders. Each subnet has its own holder of a 1D name: two clash

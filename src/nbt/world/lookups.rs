@@ -12,7 +12,6 @@ use crate::scenario::{
     Build, HostRef, Next, Probe, Source, Stage, Step, Word, Workload, amounts, values, word,
 };
 use crate::sim::Life;
-use std::collections::BTreeMap;
 
 /// What clients do.
 pub static WORKLOADS: &[Word<Workload>] = &[word(
@@ -163,16 +162,16 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         law => from + law.gap(every, stream),
     };
     let all = targets.clone();
-    let mut own: BTreeMap<HostRef, Vec<usize>> = BTreeMap::new();
+    let mut own = vec![Vec::new(); build.plan.hosts.len()];
     for (place, host) in targets.iter().enumerate().filter_map(|(i, t)| Some((i, t.host?))) {
-        own.entry(host).or_default().push(place);
+        own[host.index()].push(place);
     }
     let work = move |host: HostRef, stage: &mut Stage<'_>, stream: &mut Stream| {
         if stage.now() >= until {
             return Next::default();
         }
         // One of the others: whoever asks knows its own name.
-        let own = own.get(&host).map_or(&[][..], Vec::as_slice);
+        let own = &own[host.index()];
         let mut chosen = stream.below((targets.len() - own.len()) as u64) as usize;
         for &place in own {
             chosen += usize::from(place <= chosen);

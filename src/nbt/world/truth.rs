@@ -59,7 +59,7 @@ impl NameTruth {
     /// A host has this address from now on.
     pub(super) fn has(&mut self, host: HostRef, address: Ipv4Addr) {
         let old = std::mem::replace(&mut self.address[host.index()], address);
-        if old != address {
+        if old != address && !old.is_unspecified() {
             self.past.entry(host.0).or_default().push(old);
         }
     }

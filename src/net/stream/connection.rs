@@ -41,6 +41,7 @@ pub(super) enum Fate {
 #[derive(Clone, Debug)]
 pub(super) struct Connection {
     pub(super) id: StreamId,
+    config: TcpConfig,
     pub(super) local: SocketAddrV4,
     pub(super) remote: SocketAddrV4,
     pub(super) state: State,
@@ -90,10 +91,11 @@ impl Connection {
         local: SocketAddrV4,
         remote: SocketAddrV4,
         first_sequence: u32,
-        config: &TcpConfig,
+        config: TcpConfig,
     ) -> Connection {
         Connection {
             id,
+            config,
             local,
             remote,
             state: State::SynSent,
@@ -123,24 +125,17 @@ impl Connection {
         }
     }
 
-    /// Opens it with a SYN.
-    pub(super) fn connect(&mut self, c: &TcpConfig, now: SimTime, out: &mut Outbox<StreamOutput>) {
-        self.state = State::SynSent;
-        self.send_syn(c, now, out);
-    }
-
     /// Answers a SYN.
     pub(super) fn accept(
         &mut self,
         syn: &TcpSegment,
-        c: &TcpConfig,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) {
         self.state = State::SynReceived;
         self.receive_next = syn.sequence.wrapping_add(1);
         self.peer_window = u32::from(syn.window).max(1);
-        self.send_syn(c, now, out);
+        self.send_syn(now, out);
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -152,24 +147,13 @@ impl Connection {
     }
 
     /// Takes bytes to send; before the connection is open they wait.
-    pub(super) fn send(
-        &mut self,
-        bytes: &[u8],
-        c: &TcpConfig,
-        now: SimTime,
-        out: &mut Outbox<StreamOutput>,
-    ) {
+    pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut Outbox<StreamOutput>) {
         self.buffer.extend(bytes);
-        self.flush(c, now, out);
+        self.flush(now, out);
     }
 
     /// Sends what is buffered, then a FIN.
-    pub(super) fn close(
-        &mut self,
-        c: &TcpConfig,
-        now: SimTime,
-        out: &mut Outbox<StreamOutput>,
-    ) -> Fate {
+    pub(super) fn close(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
         if self.peer_closed {
             return Fate::Alive; // Our side is closing already.
         }
@@ -178,14 +162,14 @@ impl Connection {
             return Fate::Gone;
         }
         self.closing = true;
-        self.flush(c, now, out);
+        self.flush(now, out);
         Fate::Alive
     }
 
     /// Tells the peer that all is off.
-    pub(super) fn abort(&mut self, c: &TcpConfig, out: &mut Outbox<StreamOutput>) {
+    pub(super) fn abort(&mut self, out: &mut Outbox<StreamOutput>) {
         if matches!(self.state, State::Open | State::SynReceived) {
-            self.emit(RST | ACK, self.send_next, 0, c, out);
+            self.emit(RST | ACK, self.send_next, 0, out);
         }
     }
 
@@ -193,25 +177,20 @@ impl Connection {
         [self.retransmit_at, self.ack_at, self.wait_until].into_iter().flatten().min()
     }
 
-    pub(super) fn on_deadline(
-        &mut self,
-        c: &TcpConfig,
-        now: SimTime,
-        out: &mut Outbox<StreamOutput>,
-    ) -> Fate {
+    pub(super) fn on_deadline(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
         if self.wait_until.is_some_and(|at| at <= now) {
             self.wait_until = None;
             if self.state != State::Refused {
                 return Fate::Gone;
             }
             self.state = State::SynSent;
-            self.send_syn(c, now, out);
+            self.send_syn(now, out);
         }
         if self.ack_at.is_some_and(|at| at <= now) {
-            self.emit(ACK, self.send_next, 0, c, out);
+            self.emit(ACK, self.send_next, 0, out);
         }
         if self.retransmit_at.is_some_and(|at| at <= now) {
-            return self.retransmit(c, now, out);
+            return self.retransmit(now, out);
         }
         Fate::Alive
     }
@@ -221,17 +200,16 @@ impl Connection {
         &mut self,
         segment: &TcpSegment,
         payload: &[u8],
-        c: &TcpConfig,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) -> Fate {
         match self.state {
-            State::SynSent => return self.handle_syn_sent(segment, c, now, out),
+            State::SynSent => return self.handle_syn_sent(segment, now, out),
             State::Refused => return Fate::Alive,
             State::SynReceived if segment.has(SYN) && !segment.has(ACK) => {
                 if segment.sequence.wrapping_add(1) == self.receive_next {
                     // Our answer was lost.
-                    self.emit(SYN | ACK, self.send_unacked, 0, c, out);
+                    self.emit(SYN | ACK, self.send_unacked, 0, out);
                 }
                 return Fate::Alive;
             }
@@ -240,78 +218,76 @@ impl Connection {
         let ahead = segment.sequence.wrapping_sub(self.receive_next) as i32;
         if segment.has(RST) {
             // Only a reset inside the window counts (RFC 793 page 37).
-            if !(0..=i32::from(c.window.min(i16::MAX as u16))).contains(&ahead) {
+            if !(0..=i32::from(self.config.window.min(i16::MAX as u16))).contains(&ahead) {
                 return Fate::Alive;
             }
             if self.state == State::Open {
-                self.tell(StreamEvent::Reset { stream: self.id }, out);
+                self.tell(StreamEvent::Reset, out);
             }
             return Fate::Gone;
         }
         if segment.has(SYN) || !segment.has(ACK) {
             // Somebody starts anew under the same ports: our answer makes him reset this connection.
-            self.emit(ACK, self.send_next, 0, c, out);
+            self.emit(ACK, self.send_next, 0, out);
             return Fate::Alive;
         }
         if self.state == State::SynReceived {
             if segment.acknowledgement != self.send_max {
                 return Fate::Alive;
             }
-            self.opened(segment, c, now);
-            let (stream, port, peer) = (self.id, self.local.port(), self.remote);
-            self.tell(StreamEvent::Opened { stream, port, peer }, out);
+            self.opened(segment, now);
+            self.tell(StreamEvent::Opened(self.remote, self.local.port()), out);
         } else {
-            self.take_ack(segment, payload.is_empty(), c, now, out);
+            self.take_ack(segment, payload.is_empty(), now, out);
         }
-        self.take_bytes(segment, payload, ahead, c, now, out);
-        self.flush(c, now, out);
+        self.take_bytes(segment, payload, ahead, now, out);
+        self.flush(now, out);
         if self.ack_now {
-            self.emit(ACK, self.send_next, 0, c, out);
+            self.emit(ACK, self.send_next, 0, out);
         }
-        self.finish(c, now)
+        self.finish(now)
     }
 
     fn handle_syn_sent(
         &mut self,
         segment: &TcpSegment,
-        c: &TcpConfig,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) -> Fate {
         if segment.has(ACK) && segment.acknowledgement != self.send_max {
             // The peer still holds an old connection under these ports: make it forget.
             if !segment.has(RST) {
-                self.emit(RST, segment.acknowledgement, 0, c, out);
+                self.emit(RST, segment.acknowledgement, 0, out);
             }
             return Fate::Alive;
         }
         if segment.has(RST) && segment.has(ACK) {
-            if self.retries >= c.connect_retransmissions {
-                self.tell(StreamEvent::Refused { stream: self.id }, out);
+            if self.retries >= self.config.connect_retransmissions {
+                self.tell(StreamEvent::Refused, out);
                 return Fate::Gone;
             }
             self.retries += 1;
             self.state = State::Refused;
             self.retransmit_at = None;
             self.timing = None;
-            self.wait_until = Some(now + c.refused_retry);
+            self.wait_until = Some(now + self.config.refused_retry);
         } else if segment.has(SYN) && segment.has(ACK) {
             self.receive_next = segment.sequence.wrapping_add(1);
-            self.opened(segment, c, now);
-            self.tell(StreamEvent::Connected { stream: self.id }, out);
+            self.opened(segment, now);
+            self.tell(StreamEvent::Connected, out);
             self.ack_now = true;
-            self.flush(c, now, out);
+            self.flush(now, out);
             if self.ack_now {
-                self.emit(ACK, self.send_next, 0, c, out);
+                self.emit(ACK, self.send_next, 0, out);
             }
         }
         Fate::Alive
     }
 
     /// Our SYN is acknowledged.
-    fn opened(&mut self, segment: &TcpSegment, c: &TcpConfig, now: SimTime) {
+    fn opened(&mut self, segment: &TcpSegment, now: SimTime) {
         self.state = State::Open;
-        self.measure(segment.acknowledgement, c, now);
+        self.measure(segment.acknowledgement, now);
         self.send_unacked = self.send_max;
         self.send_next = self.send_max;
         self.peer_window = u32::from(segment.window).max(1);
@@ -323,7 +299,6 @@ impl Connection {
         &mut self,
         segment: &TcpSegment,
         is_pure: bool,
-        c: &TcpConfig,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) {
@@ -334,7 +309,7 @@ impl Connection {
         }
         self.peer_window = u32::from(segment.window).max(1);
         if before(self.send_unacked, ack) {
-            self.measure(ack, c, now);
+            self.measure(ack, now);
             let acked = ack.wrapping_sub(self.send_unacked) as usize;
             let bytes = acked.min(self.buffer.len());
             self.buffer.drain(..bytes);
@@ -345,14 +320,14 @@ impl Connection {
             }
             self.duplicate_acks = 0;
             self.retries = 0;
-            self.rto = self.estimate(c);
+            self.rto = self.estimate();
             let outstanding = self.send_unacked != self.send_max;
             self.retransmit_at = outstanding.then(|| now + self.rto);
         } else if ack == self.send_unacked && is_pure && self.send_unacked != self.send_max {
             self.duplicate_acks += 1;
-            if self.duplicate_acks == c.duplicate_acks {
+            if self.duplicate_acks == self.config.duplicate_acks {
                 self.timing = None;
-                self.send_first(c, out);
+                self.send_first(out);
             }
         }
     }
@@ -362,7 +337,6 @@ impl Connection {
         segment: &TcpSegment,
         payload: &[u8],
         ahead: i32,
-        c: &TcpConfig,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) {
@@ -370,7 +344,9 @@ impl Connection {
             return;
         }
         let end = ahead as i64 + payload.len() as i64;
-        if end > i64::from(c.window) || (ahead != 0 && end + i64::from(segment.has(FIN)) <= 0) {
+        if end > i64::from(self.config.window)
+            || (ahead != 0 && end + i64::from(segment.has(FIN)) <= 0)
+        {
             self.ack_now = true; // Beyond the window, or all of it is old.
             return;
         }
@@ -404,11 +380,11 @@ impl Connection {
             if self.unacked_segments >= 2 || old > 0 {
                 self.ack_now = true;
             } else {
-                self.ack_at.get_or_insert(now + c.delayed_ack);
+                self.ack_at.get_or_insert(now + self.config.delayed_ack);
             }
         }
         if self.fin_at == Some(self.received) && !self.peer_closed {
-            self.tell(StreamEvent::Closed { stream: self.id }, out);
+            self.tell(StreamEvent::Closed, out);
             self.peer_closed = true;
             self.receive_next = self.receive_next.wrapping_add(1);
             self.ack_now = true;
@@ -425,32 +401,30 @@ impl Connection {
     fn take_in_order(&mut self, bytes: &[u8], out: &mut Outbox<StreamOutput>) {
         self.received += bytes.len() as u64;
         self.receive_next = self.receive_next.wrapping_add(bytes.len() as u32);
-        if !self.user_closed {
-            let bytes = out.write(|buffer| buffer.extend_from_slice(bytes));
-            self.tell(StreamEvent::Data { stream: self.id, bytes }, out);
-        }
+        self.tell(StreamEvent::Data(bytes.into()), out);
     }
 
     /// Both sides closed: whoever closed first waits for late segments, the other is gone.
-    fn finish(&mut self, c: &TcpConfig, now: SimTime) -> Fate {
+    fn finish(&mut self, now: SimTime) -> Fate {
         if self.state == State::Open && self.fin_acked {
             if self.peer_closed && !self.user_closed {
                 return Fate::Gone;
             }
             if self.peer_closed {
                 self.state = State::TimeWait;
-                self.wait_until = Some(now + c.time_wait);
+                self.wait_until = Some(now + self.config.time_wait);
             } else {
                 // The peer may never close: NT forgets such a connection after the same time.
-                self.wait_until.get_or_insert(now + c.time_wait);
+                self.wait_until.get_or_insert(now + self.config.time_wait);
             }
         }
         Fate::Alive
     }
 
-    fn send_syn(&mut self, c: &TcpConfig, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    /// Opens it with a SYN, or answers one.
+    pub(super) fn send_syn(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
         let flags = if self.state == State::SynReceived { SYN | ACK } else { SYN };
-        self.emit(flags, self.send_unacked, 0, c, out);
+        self.emit(flags, self.send_unacked, 0, out);
         self.send_next = self.send_unacked.wrapping_add(1);
         self.send_max = self.send_next;
         self.timing = (self.retries == 0).then_some((self.send_max, now));
@@ -458,19 +432,19 @@ impl Connection {
     }
 
     /// Sends what the window allows, then the FIN.
-    fn flush(&mut self, c: &TcpConfig, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    fn flush(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
         if self.state != State::Open {
             return;
         }
-        let window = self.peer_window.min(u32::from(c.window)) as usize;
+        let window = self.peer_window.min(u32::from(self.config.window)) as usize;
         loop {
             let sent = self.send_next.wrapping_sub(self.send_unacked) as usize;
             let unsent = self.buffer.len().saturating_sub(sent);
             let room = window.saturating_sub(sent);
-            let count = unsent.min(c.segment_bytes_max).min(room);
+            let count = unsent.min(self.config.segment_bytes_max).min(room);
             let is_fin = self.closing && unsent == count && sent <= self.buffer.len();
             // A sliver of a window waits, unless nothing else would bring an acknowledgement.
-            let sliver = count < unsent.min(c.segment_bytes_max) && sent > 0;
+            let sliver = count < unsent.min(self.config.segment_bytes_max) && sent > 0;
             let has_fin = is_fin && !self.fin_acked;
             if sliver || (count == 0 && !has_fin) {
                 return;
@@ -479,7 +453,7 @@ impl Connection {
             flags |= if count > 0 && count == unsent { PSH } else { 0 };
             flags |= if is_fin { FIN } else { 0 };
             let sequence = self.send_next;
-            self.emit(flags, sequence, count, c, out);
+            self.emit(flags, sequence, count, out);
             self.send_next = sequence.wrapping_add(count as u32 + u32::from(is_fin));
             if before(self.send_max, self.send_next) {
                 self.send_max = self.send_next;
@@ -494,37 +468,38 @@ impl Connection {
         }
     }
 
-    fn retransmit(&mut self, c: &TcpConfig, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
+    fn retransmit(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
         let is_opening = matches!(self.state, State::SynSent | State::SynReceived);
-        let limit = if is_opening { c.connect_retransmissions } else { c.data_retransmissions };
+        let TcpConfig { connect_retransmissions, data_retransmissions, .. } = self.config;
+        let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
         if self.retries >= limit {
             if self.state != State::SynReceived {
-                self.tell(StreamEvent::TimedOut { stream: self.id }, out);
+                self.tell(StreamEvent::TimedOut, out);
             }
             return Fate::Gone;
         }
         self.retries += 1;
-        self.rto = (self.rto * 2).min(c.rto_max);
+        self.rto = (self.rto * 2).min(self.config.rto_max);
         self.timing = None;
         if is_opening {
-            self.send_syn(c, now, out);
+            self.send_syn(now, out);
         } else {
             self.send_next = self.send_unacked;
             self.duplicate_acks = 0;
-            self.send_first(c, out);
+            self.send_first(out);
             self.retransmit_at = Some(now + self.rto);
         }
         Fate::Alive
     }
 
     /// Repeats the first unacknowledged segment.
-    fn send_first(&mut self, c: &TcpConfig, out: &mut Outbox<StreamOutput>) {
+    fn send_first(&mut self, out: &mut Outbox<StreamOutput>) {
         let outstanding = self.send_max.wrapping_sub(self.send_unacked) as usize;
-        let count = outstanding.min(self.buffer.len()).min(c.segment_bytes_max);
+        let count = outstanding.min(self.buffer.len()).min(self.config.segment_bytes_max);
         // What was sent beyond the buffer's end is the FIN.
         let is_fin = self.closing && count == self.buffer.len() && outstanding > count;
         let flags = ACK | if is_fin { FIN } else { PSH };
-        self.emit(flags, self.send_unacked, count, c, out);
+        self.emit(flags, self.send_unacked, count, out);
         let end = self.send_unacked.wrapping_add(count as u32 + u32::from(is_fin));
         if before(self.send_next, end) {
             self.send_next = end;
@@ -532,49 +507,29 @@ impl Connection {
     }
 
     /// Sends a segment with the first `count` buffered bytes from `sequence` on.
-    fn emit(
-        &mut self,
-        flags: u8,
-        sequence: u32,
-        count: usize,
-        c: &TcpConfig,
-        out: &mut Outbox<StreamOutput>,
-    ) {
+    fn emit(&mut self, flags: u8, sequence: u32, count: usize, out: &mut Outbox<StreamOutput>) {
         let offset = sequence.wrapping_sub(self.send_unacked) as usize;
-        let buffer = &self.buffer;
-        let payload = out.write(|bytes| {
-            if count > 0 {
-                let (a, b) = buffer.as_slices();
-                let (from, to) = (offset, offset + count);
-                bytes.extend_from_slice(&a[from.min(a.len())..to.min(a.len())]);
-                let skip = |n: usize| n.saturating_sub(a.len());
-                bytes.extend_from_slice(&b[skip(from)..skip(to)]);
-            }
-        });
+        let part = if count > 0 { offset..offset + count } else { 0..0 };
+        let payload = out.write(|bytes| bytes.extend(self.buffer.range(part)));
         let mut acknowledgement = 0;
         if flags & ACK != 0 {
             acknowledgement = self.receive_next;
             (self.ack_now, self.ack_at, self.unacked_segments) = (false, None, 0);
         }
-        let segment = TcpSegment { sequence, acknowledgement, flags, window: c.window };
+        let segment = TcpSegment { sequence, acknowledgement, flags, window: self.config.window };
         let header = PacketHeader::tcp(self.local, self.remote, segment);
         out.push(StreamOutput::Segment { header, payload });
     }
 
     fn tell(&self, event: StreamEvent, out: &mut Outbox<StreamOutput>) {
         if !self.user_closed && !self.peer_closed {
-            out.push(StreamOutput::Event(event));
+            out.push(StreamOutput::Event(self.id, event));
         }
     }
 
     /// Takes the round trip of the segment being timed, if `ack` covers it (Jacobson's estimate).
-    fn measure(&mut self, ack: u32, c: &TcpConfig, now: SimTime) {
-        let Some((covered, sent)) = self.timing.filter(|&(covered, _)| !before(ack, covered))
-        else {
-            return;
-        };
-        debug_assert!(!before(ack, covered));
-        self.timing = None;
+    fn measure(&mut self, ack: u32, now: SimTime) {
+        let Some((_, sent)) = self.timing.take_if(|(end, _)| !before(ack, *end)) else { return };
         let sample = now.since(sent);
         self.round_trip = Some(match self.round_trip {
             None => (sample, sample / 2),
@@ -583,13 +538,11 @@ impl Connection {
                 ((smooth * 7 + sample) / 8, (spread * 3 + off) / 4)
             }
         });
-        self.rto = self.estimate(c);
+        self.rto = self.estimate();
     }
 
-    fn estimate(&self, c: &TcpConfig) -> SimDuration {
-        match self.round_trip {
-            None => c.initial_rto,
-            Some((smooth, spread)) => (smooth + spread * 4).max(c.rto_min).min(c.rto_max),
-        }
+    fn estimate(&self) -> SimDuration {
+        let Some((smooth, spread)) = self.round_trip else { return self.config.initial_rto };
+        (smooth + spread * 4).max(self.config.rto_min).min(self.config.rto_max)
     }
 }

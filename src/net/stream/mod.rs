@@ -68,7 +68,7 @@ pub struct TcpConfig {
 }
 
 /// What a stack asks for.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamOutput {
     /// Send this segment.
     Segment {
@@ -78,53 +78,33 @@ pub enum StreamOutput {
         payload: ByteRange,
     },
     /// Tell the stream's user this.
-    Event(StreamEvent),
+    Event(StreamId, StreamEvent),
 }
 
 /// What happens to a stream. After `Refused`, `Closed`, `Reset` and `TimedOut` its number means nothing.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamEvent {
     /// Our connect succeeded.
-    Connected {
-        /// The stream.
-        stream: StreamId,
-    },
+    Connected,
     /// Nobody listens there.
-    Refused {
-        /// The stream.
-        stream: StreamId,
-    },
-    /// A peer connected to a port we listen on.
-    Opened {
-        /// The stream.
-        stream: StreamId,
-        /// Our port.
-        port: u16,
-        /// The peer.
-        peer: SocketAddrV4,
-    },
+    Refused,
+    /// This peer connected to this port, which we listen on.
+    Opened(SocketAddrV4, u16),
     /// Bytes have come, in order.
-    Data {
-        /// The stream.
-        stream: StreamId,
-        /// The bytes, in the same outbox.
-        bytes: ByteRange,
-    },
+    Data(Box<[u8]>),
     /// The peer closed: all its bytes have come. What we had buffered is still sent.
-    Closed {
-        /// The stream.
-        stream: StreamId,
-    },
+    Closed,
     /// The peer, or the machine that now has its address, does not know the stream.
-    Reset {
-        /// The stream.
-        stream: StreamId,
-    },
+    Reset,
     /// No answer to a SYN or to data, as often as configured.
-    TimedOut {
-        /// The stream.
-        stream: StreamId,
-    },
+    TimedOut,
+}
+
+impl StreamEvent {
+    /// Whether nothing more is told of the stream.
+    pub fn is_last(&self) -> bool {
+        !matches!(self, StreamEvent::Connected | StreamEvent::Opened(..) | StreamEvent::Data(_))
+    }
 }
 
 /// Why a call on a stack fails.
@@ -240,6 +220,11 @@ impl TcpStack {
         }
     }
 
+    /// Loses all streams and ports without a word, as the end of a process does.
+    pub fn clear(&mut self) {
+        *self = TcpStack::new(self.config);
+    }
+
     /// Accepts streams to this port from now on.
     pub fn listen(&mut self, port: u16) {
         self.listening.insert(port);
@@ -266,7 +251,7 @@ impl TcpStack {
         }
         self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
         let mut connection = self.make(SocketAddrV4::new(local, port), remote, now);
-        connection.connect(&self.config, now, out);
+        connection.send_syn(now, out);
         Ok(self.insert(connection))
     }
 
@@ -287,7 +272,7 @@ impl TcpStack {
         if connection.buffered() + bytes.len() > limit {
             return Err(StreamError::BufferFull { wanted: bytes.len(), limit });
         }
-        connection.send(bytes, &self.config, now, out);
+        connection.send(bytes, now, out);
         self.note(stream);
         Ok(())
     }
@@ -295,7 +280,7 @@ impl TcpStack {
     /// Closes a stream after what is buffered. Nothing more is told about it.
     pub fn close(&mut self, stream: StreamId, now: SimTime, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream)
-            && connection.close(&self.config, now, out) == Fate::Gone
+            && connection.close(now, out) == Fate::Gone
         {
             self.forget(stream);
         }
@@ -305,7 +290,7 @@ impl TcpStack {
     /// Resets a stream: the peer is told, buffered bytes are lost.
     pub fn abort(&mut self, stream: StreamId, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream) {
-            connection.abort(&self.config, out);
+            connection.abort(out);
             self.forget(stream);
         }
     }
@@ -360,7 +345,7 @@ impl TcpStack {
         {
             let reborn = connection.state == connection::State::TimeWait && is_syn;
             if !reborn {
-                let fate = connection.handle(&segment, payload, &self.config, now, out);
+                let fate = connection.handle(&segment, payload, now, out);
                 if fate == Fate::Gone {
                     self.forget(id);
                 }
@@ -374,7 +359,7 @@ impl TcpStack {
             && self.connections.len() < self.config.streams_max;
         if is_welcome {
             let mut connection = self.make(header.destination, header.source, now);
-            connection.accept(&segment, &self.config, now, out);
+            connection.accept(&segment, now, out);
             self.insert(connection);
         } else if let Some(header) = refuse(header, payload.len()) {
             let payload = out.write(|_| ());
@@ -388,7 +373,7 @@ impl TcpStack {
         // RFC 793: a clock of four microseconds, so that a restarted host does not repeat numbers.
         let sequence = (now.nanos() / 4_000) as u32;
         let sequence = sequence.wrapping_add(id.0.wrapping_mul(64_000));
-        Connection::new(id, local, remote, sequence, &self.config)
+        Connection::new(id, local, remote, sequence, self.config)
     }
 }
 
@@ -401,14 +386,13 @@ impl Machine for TcpStack {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<StreamOutput>) {
-        let config = self.config;
         let end = (now.time, StreamId(u32::MAX));
         let mut due: Vec<StreamId> = self.due.range(..=end).map(|(_, id)| *id).collect();
         // Those of one moment act in the order of their numbers.
         due.sort_unstable();
         for id in due {
             if let Some(connection) = self.connections.get_mut(&id)
-                && connection.on_deadline(&config, now.time, out) != Fate::Alive
+                && connection.on_deadline(now.time, out) != Fate::Alive
             {
                 self.forget(id);
             }
@@ -416,6 +400,7 @@ impl Machine for TcpStack {
         }
     }
 
+    #[inline]
     fn next_deadline(&self) -> Option<SimTime> {
         self.due.first().map(|(at, _)| *at)
     }

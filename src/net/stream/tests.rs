@@ -14,7 +14,7 @@ struct Pair {
     now: SimTime,
     wire: BTreeMap<(SimTime, u64), (usize, PacketHeader, Vec<u8>)>,
     sent: u64,
-    events: [Vec<(SimTime, StreamEvent)>; 2],
+    events: [Vec<(SimTime, (StreamId, StreamEvent))>; 2],
     received: [Vec<u8>; 2],
     /// Times at which each side sent a segment.
     sends: [Vec<(SimTime, u8)>; 2],
@@ -62,12 +62,11 @@ impl Pair {
                 StreamOutput::Segment { header, payload } => {
                     self.put(side, header, out.bytes(payload));
                 }
-                StreamOutput::Event(event) => {
-                    if let StreamEvent::Data { bytes, .. } = event {
-                        self.received[side].extend_from_slice(out.bytes(bytes));
-                    } else {
-                        self.events[side].push((self.now, event));
-                    }
+                StreamOutput::Event(_, StreamEvent::Data(ref bytes)) => {
+                    self.received[side].extend_from_slice(bytes)
+                }
+                StreamOutput::Event(stream, ref event) => {
+                    self.events[side].push((self.now, (stream, event.clone())))
                 }
             }
         }
@@ -126,11 +125,11 @@ impl Pair {
     fn open(&mut self) -> (StreamId, StreamId) {
         let ours = self.connect();
         self.run(SimDuration::from_secs(1));
-        let Some((_, StreamEvent::Opened { stream, port: 42, .. })) = self.events[1].pop() else {
+        let Some((_, (stream, StreamEvent::Opened(_, 42)))) = self.events[1].pop() else {
             panic!("not opened: {:?}", self.events)
         };
-        let connected = self.events[0].pop().map(|e| e.1);
-        assert_eq!(connected, Some(StreamEvent::Connected { stream: ours }));
+        let connected = self.events[0].pop().map(|e| e.1.clone());
+        assert_eq!(connected, Some((ours, StreamEvent::Connected)));
         (ours, stream)
     }
 
@@ -164,7 +163,7 @@ fn bytes_go_both_ways_and_both_sides_close() {
     assert_eq!((&pair.received[1], &pair.received[0]), (&text(10_000), &text(333)));
     pair.close(0, ours);
     pair.run(SimDuration::from_secs(1));
-    assert_eq!(pair.events[1], [(pair.events[1][0].0, StreamEvent::Closed { stream: theirs })]);
+    assert_eq!(pair.events[1], [(pair.events[1][0].0, (theirs, StreamEvent::Closed))]);
     assert!(pair.events[0].is_empty(), "who closes is told nothing more");
     assert_eq!(pair.send(0, ours, b"x"), Err(StreamError::NotOpen(ours.0)));
     assert_eq!(pair.send(1, theirs, b"x"), Err(StreamError::NotOpen(theirs.0)));
@@ -184,8 +183,8 @@ fn nothing_is_told_after_a_close() {
     pair.stacks[0] = None;
     pair.close(1, theirs);
     pair.run(SimDuration::from_secs(600));
-    let told: Vec<_> = pair.events[1].iter().map(|e| e.1).collect();
-    assert_eq!(told, [StreamEvent::Closed { stream: theirs }]);
+    let told: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
+    assert_eq!(told, [(theirs, StreamEvent::Closed)]);
     assert_eq!(pair.stacks[1].as_ref().unwrap().streams(), 0);
 }
 
@@ -245,7 +244,7 @@ fn a_connect_to_nobody_gives_up_as_nt_did() {
         pair.run(SimDuration::from_secs(100));
         assert_eq!(pair.seconds(0, TcpSegment::SYN, begin), repeats);
         let at = begin + SimDuration::from_secs(gives_up);
-        assert_eq!(pair.events[0], [(at, StreamEvent::TimedOut { stream })]);
+        assert_eq!(pair.events[0], [(at, (stream, StreamEvent::TimedOut))]);
         assert_eq!(pair.stacks[0].as_ref().unwrap().streams(), 0);
     }
 }
@@ -259,7 +258,7 @@ fn a_connect_to_a_closed_port_is_refused_after_four_tries() {
     pair.run(SimDuration::from_secs(10));
     // Three waits of 500 ms, four round trips of 40 ms.
     let at = begin + SimDuration::from_millis(3 * 500 + 4 * 40);
-    assert_eq!(pair.events[0], [(at, StreamEvent::Refused { stream })]);
+    assert_eq!(pair.events[0], [(at, (stream, StreamEvent::Refused))]);
     assert_eq!(pair.seconds(0, TcpSegment::SYN, begin).len(), 4);
 }
 
@@ -272,7 +271,7 @@ fn a_port_that_opens_between_the_tries_is_reached() {
     pair.act(1, |s, _, _| s.listen(42));
     pair.run(SimDuration::from_secs(10));
     assert_eq!(pair.events[0].len(), 1);
-    assert_eq!(pair.events[0][0].1, StreamEvent::Connected { stream });
+    assert_eq!(pair.events[0][0].1, (stream, StreamEvent::Connected));
 }
 
 #[test]
@@ -285,7 +284,7 @@ fn data_without_answer_are_given_up_after_five_repeats() {
     pair.run(SimDuration::from_secs(100));
     // The first timeout is the least one, 300 ms: 0.3 + 0.6 + 1.2 + 2.4 + 4.8 + 9.6 s.
     let at = begin + SimDuration::from_millis(18_900);
-    assert_eq!(pair.events[0], [(at, StreamEvent::TimedOut { stream: ours })]);
+    assert_eq!(pair.events[0], [(at, (ours, StreamEvent::TimedOut))]);
     let data = pair.seconds(0, TcpSegment::PSH | TcpSegment::ACK, begin);
     assert_eq!(data, [0, 0, 0, 2, 4, 9]);
 }
@@ -299,7 +298,7 @@ fn a_restarted_peer_resets_the_stream() {
     assert!(pair.events[0].is_empty(), "no keep-alive: an idle stream stays half open");
     pair.send(0, ours, b"are you there").unwrap();
     pair.run(SimDuration::from_secs(1));
-    assert_eq!(pair.events[0].pop().unwrap().1, StreamEvent::Reset { stream: ours });
+    assert_eq!(pair.events[0].pop().unwrap().1, (ours, StreamEvent::Reset));
 }
 
 #[test]
@@ -309,10 +308,10 @@ fn a_restarted_client_takes_the_same_ports_again() {
     pair.stacks[0] = Some(TcpStack::new(TcpConfig::NT40)); // Port 1025 once more.
     let new = pair.connect();
     pair.run(SimDuration::from_secs(10));
-    assert_eq!(pair.events[0].pop().unwrap().1, StreamEvent::Connected { stream: new });
-    let told: Vec<_> = pair.events[1].iter().map(|e| e.1).collect();
-    assert_eq!(told[0], StreamEvent::Reset { stream: old });
-    assert!(matches!(told[1], StreamEvent::Opened { .. }));
+    assert_eq!(pair.events[0].pop().unwrap().1, (new, StreamEvent::Connected));
+    let told: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
+    assert_eq!(told[0], (old, StreamEvent::Reset));
+    assert!(matches!(told[1], (_, StreamEvent::Opened(..))));
 }
 
 #[test]
@@ -321,7 +320,7 @@ fn an_abort_resets_the_peer() {
     let (ours, theirs) = pair.open();
     pair.act(0, |s, _, out| s.abort(ours, out));
     pair.run(SimDuration::from_secs(1));
-    assert_eq!(pair.events[1][0].1, StreamEvent::Reset { stream: theirs });
+    assert_eq!(pair.events[1][0].1, (theirs, StreamEvent::Reset));
     assert_eq!(pair.stacks[0].as_ref().unwrap().streams(), 0);
 }
 
@@ -388,7 +387,7 @@ proptest! {
         pair.close(0, ours);
         pair.run(SimDuration::from_secs(4_000));
         prop_assert_eq!(pair.events[1].len(), 1);
-        prop_assert_eq!(pair.events[1][0].1, StreamEvent::Closed { stream: theirs });
+        prop_assert_eq!(&pair.events[1][0].1, &(theirs, StreamEvent::Closed));
         for stack in &pair.stacks {
             prop_assert_eq!(stack.as_ref().unwrap().streams(), 0);
         }

@@ -12,7 +12,8 @@ pub trait Content: Any + Send + Sync {
     fn bytes(&self) -> Vec<u8>;
 }
 
-type Page = Box<[u8; PAGE_BYTES]>;
+/// Shared with the journal and with copies of the file, until somebody changes a part of it.
+type Page = Arc<[u8]>;
 
 /// A file's bytes, sparse.
 #[derive(Default, Clone)]
@@ -62,7 +63,7 @@ impl Image {
             if tail > 0
                 && let Some(Some(page)) = self.pages.get_mut(len as usize / PAGE_BYTES)
             {
-                page[tail..].fill(0);
+                Arc::make_mut(page)[tail..].fill(0);
             }
         }
         self.len = len;
@@ -91,6 +92,21 @@ impl Image {
         }
     }
 
+    /// Writes within the file, and returns what stood there. A database writes whole pages, which change places
+    /// without a copy.
+    pub(super) fn exchange(&mut self, offset: u64, new: &Arc<[u8]>) -> Arc<[u8]> {
+        if new.len() == PAGE_BYTES
+            && (offset as usize).is_multiple_of(PAGE_BYTES)
+            && let Some(Some(page)) = self.pages.get_mut(offset as usize / PAGE_BYTES)
+        {
+            return std::mem::replace(page, new.clone());
+        }
+        let mut old = vec![0; new.len()];
+        self.read(offset, &mut old);
+        self.write(offset, new);
+        old.into()
+    }
+
     /// Copies bytes in; what lies beyond the end of the file is dropped.
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
         self.make();
@@ -103,8 +119,8 @@ impl Image {
                 self.pages.resize_with(page + 1, || None);
             }
             if self.pages[page].is_some() || part.iter().any(|&byte| byte != 0) {
-                let page = self.pages[page].get_or_insert_with(|| Box::new([0; PAGE_BYTES]));
-                page[start..start + part.len()].copy_from_slice(part);
+                let page = self.pages[page].get_or_insert_with(|| Arc::new([0; PAGE_BYTES]));
+                Arc::make_mut(page)[start..start + part.len()].copy_from_slice(part);
             }
             at += part.len();
             bytes = rest;

@@ -24,30 +24,9 @@ impl DiskLease {
         file
     }
 
-    /// Whether a file of that name exists and is not empty. No file exists for a lease that has ended.
-    pub fn exists(&self, name: &str) -> bool {
-        self.is_valid() && self.disk.exists(name)
-    }
-
-    /// As [`Disk::replace_file`].
-    ///
-    /// # Errors
-    /// Also when the lease has ended.
-    pub fn replace_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        if !self.is_valid() {
-            return Err(io::ErrorKind::NotFound.into());
-        }
-        self.disk.replace_file(name, bytes)
-    }
-
     /// As [`Disk::submit`]; `None` also when the lease has ended.
     pub fn submit(&self, now: SimTime) -> Option<SimTime> {
         if self.is_valid() { self.disk.submit(now) } else { None }
-    }
-
-    /// As [`Disk::settle`].
-    pub fn settle(&self, now: SimTime) {
-        self.disk.settle(now);
     }
 
     /// Whether calls may succeed: neither has the program given it up, nor the node lost the disk.
@@ -86,7 +65,8 @@ impl Drive<'_> {
     pub fn replace(self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Drive::Own(disk, file) => disk.replace_file(file, bytes),
-            Drive::Shared(lease, file) => lease.replace_file(file, bytes),
+            Drive::Shared(lease, file) if lease.is_valid() => lease.disk.replace_file(file, bytes),
+            Drive::Shared(..) => Err(io::ErrorKind::NotFound.into()),
         }
     }
 
@@ -100,10 +80,8 @@ impl Drive<'_> {
 
     /// As [`Disk::settle`].
     pub fn settle(self, now: SimTime) {
-        match self {
-            Drive::Own(disk, _) => disk.settle(now),
-            Drive::Shared(lease, _) => lease.settle(now),
-        }
+        let (Drive::Own(disk, _) | Drive::Shared(DiskLease { disk, .. }, _)) = self;
+        disk.settle(now);
     }
 
     /// The service has stopped: its files are closed, what it wrote stays.
@@ -175,9 +153,7 @@ impl Disk {
 
     /// Whether the files may grow by so much.
     pub(in crate::sim) fn has_room(&self, bytes: u64) -> bool {
-        let state = self.state();
-        let used: u64 = state.files.iter().map(|image| image.len).sum();
-        bytes == 0 || (!state.full && used + bytes <= state.params.capacity)
+        self.state().has_room(bytes)
     }
 
     /// The bytes as they lie on the platter and in its queue, without the cost of reading; empty if there is

@@ -43,8 +43,7 @@ impl SharedBus {
         file: &str,
         now: SimTime,
     ) -> Answer<Vec<u8>, FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             if bus.disks[i].volume.unreadable.contains_key(file) {
                 return Err(FileError::Damaged);
             }
@@ -66,8 +65,7 @@ impl SharedBus {
         prefix: &str,
         now: SimTime,
     ) -> Answer<Vec<String>, FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             let mut names = bus.disks[i].platter.names(prefix);
             if let Some(mount) = &bus.disks[i].slots[usize::from(node.0)].mount {
                 let cached = mount.cache.iter().map(|write| &write.file);
@@ -133,8 +131,7 @@ impl SharedBus {
         if flush == Flush::Behind {
             return self.write_behind(node, disk, file, None, bytes, now);
         }
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             let end = bus.disks[i].platter.len_of(file);
             Ok((bus.land(i, node, file, Change::At(end, bytes), now)?, ()))
@@ -149,8 +146,7 @@ impl SharedBus {
         file: &str,
         now: SimTime,
     ) -> Answer<(), FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             if bus.disks[i].platter.len_of(file) == 0 {
                 return Err(FileError::NotFound);
@@ -169,8 +165,7 @@ impl SharedBus {
         disk: Signature,
         now: SimTime,
     ) -> Answer<(), FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
+        self.operate(node, disk, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
     }
 
     /// The platter, for a program that brings its own file format (the WINS database): valid until the node
@@ -234,14 +229,15 @@ impl SharedBus {
         }
     }
 
-    /// The answer to an operation that came so far.
-    fn finish<T>(
+    /// Does something with the volume, if the node may, and answers.
+    fn operate<T>(
         &mut self,
-        begun: Result<usize, FileError>,
+        node: Initiator,
+        disk: Signature,
         now: SimTime,
         operate: impl FnOnce(&mut SharedBus, usize) -> Result<(SimTime, T), FileError>,
     ) -> Answer<T, FileError> {
-        let why = match begun.and_then(|i| operate(self, i)) {
+        let why = match self.begin(node, disk, now).and_then(|i| operate(self, i)) {
             Ok((at, value)) => {
                 return Answer { at: at.max(self.busy_until).max(now), result: Ok(value) };
             }
@@ -263,8 +259,7 @@ impl SharedBus {
         change: Change<'_>,
         now: SimTime,
     ) -> Answer<(), FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             // In the order in which programs wrote.
             bus.drain(i, node, now)?;
             Ok((bus.land(i, node, file, change, now)?, ()))
@@ -280,8 +275,7 @@ impl SharedBus {
         bytes: &[u8],
         now: SimTime,
     ) -> Answer<(), FileError> {
-        let begun = self.begin(node, disk, now);
-        self.finish(begun, now, |bus, i| {
+        self.operate(node, disk, now, |bus, i| {
             let write_at = now + bus.params.lazy_write;
             let disk = &mut bus.disks[i];
             let Some(mount) = &mut disk.slots[usize::from(node.0)].mount else {

@@ -40,11 +40,11 @@ pub use look::{BusLook, DiskLook, NodeLook};
 pub use params::{BusParams, BusQuirks, CACHE_BYTES_MAX, EVENTS_MAX};
 pub use types::{
     Answer, BootReport, BusEvent, BusHappening, Chkdsk, FileError, Flush, Initiator, MountError,
-    MountRule, Mounted, NodeCounters, NodeStop, Phase, ResetScope, ScsiError, Signature, Violation,
+    MountRule, Mounted, NodeCounters, Phase, ResetScope, ScsiError, Signature, Violation,
 };
 
 use super::disk::{Disk, DiskParams};
-use crate::base::SimTime;
+use crate::base::{SimTime, earliest};
 use volume::{Mount, Volume};
 
 /// A bus, its nodes and its disks.
@@ -204,8 +204,7 @@ impl SharedBus {
     /// When something happens by itself, if anything does: a renewal that may change something, or a cache
     /// that is written. Undisturbed renewals and clean caches cost nothing.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let due = self.nodes.iter().enumerate().filter(|(_, node)| node.life == NodeLife::Up);
-        due.flat_map(|(n, _)| self.disks.iter().filter_map(move |disk| disk.slots[n].next())).min()
+        self.first_due().map(|(at, ..)| at)
     }
 
     /// Does what happens by itself until `now`.
@@ -213,7 +212,7 @@ impl SharedBus {
         if now < self.next_due {
             return;
         }
-        while let Some((at, n, i)) = self.first_due(now) {
+        while let Some((at, n, i)) = self.first_due().filter(|&(at, ..)| at <= now) {
             let node = Initiator(n as u8);
             if self.disks[i].slots[n].due == Some(at) {
                 self.renew(i, node, at);
@@ -224,12 +223,17 @@ impl SharedBus {
         self.next_due = self.next_deadline().unwrap_or(SimTime::MAX);
     }
 
-    fn first_due(&self, now: SimTime) -> Option<(SimTime, usize, usize)> {
+    /// When, on which node and which disk.
+    fn first_due(&self) -> Option<(SimTime, usize, usize)> {
         let mut first = None;
-        for (n, _) in self.nodes.iter().enumerate().filter(|(_, node)| node.life == NodeLife::Up) {
-            for (i, disk) in self.disks.iter().enumerate() {
-                let due = disk.slots[n].next().filter(|&at| at <= now).map(|at| (at, n, i));
-                first = [first, due].into_iter().flatten().min();
+        for (i, disk) in self.disks.iter().enumerate() {
+            for (n, slot) in disk.slots.iter().enumerate() {
+                if let Some(at) = slot.next()
+                    && self.nodes[n].life == NodeLife::Up
+                    && first.is_none_or(|first| (at, n, i) < first)
+                {
+                    first = Some((at, n, i));
+                }
             }
         }
         first
@@ -271,6 +275,6 @@ impl SharedDisk {
 impl Slot {
     /// The next thing that happens by itself.
     fn next(&self) -> Option<SimTime> {
-        self.due.into_iter().chain(self.mount.as_ref().and_then(Mount::cache_due)).min()
+        earliest(&[self.due, self.mount.as_ref().and_then(Mount::cache_due)])
     }
 }

@@ -7,9 +7,9 @@
 //! | power cut | stays; an adapter that terminates takes the bus down | dirty | kept, dropped or torn |
 //! | pause | stays, not renewed | as it was | waits in the cache |
 
-use super::super::disk::{DiskLoss, DiskLossReport};
-use super::{BootReport, Initiator, NodeLife, NodeStop, ResetScope, SharedBus, Signature};
+use super::{BootReport, Initiator, NodeLife, ResetScope, SharedBus, Signature};
 use crate::base::{SimTime, Stream};
+use crate::sim::{Death, disk::DiskLossReport};
 
 impl SharedBus {
     /// The node starts: power on, system up, nothing mounted. Nothing if it runs.
@@ -53,26 +53,23 @@ impl SharedBus {
     pub fn stop(
         &mut self,
         node: Initiator,
-        how: NodeStop,
+        how: Death,
         now: SimTime,
         chance: &mut Stream,
     ) -> Vec<(Signature, DiskLossReport)> {
         self.on_deadline(now);
         if self.nodes[usize::from(node.0)].life == NodeLife::Down {
-            self.nodes[usize::from(node.0)].powered &= how == NodeStop::Crash;
+            self.nodes[usize::from(node.0)].powered &= how == Death::Crash;
             self.bus_changed(now);
             return Vec::new();
         }
+        // A wipe takes the node's own disk, no shared one.
+        let loss = if how == Death::Wipe { Death::PowerCut } else { how }.loss();
         let mut reports = Vec::new();
         for i in 0..self.disks.len() {
-            let loss = match how {
-                NodeStop::ShutDown => {
-                    let _ = self.dismount(node, self.disks[i].signature, now);
-                    None
-                }
-                NodeStop::Crash => Some(DiskLoss::Crash),
-                NodeStop::PowerCut => Some(DiskLoss::PowerCut),
-            };
+            if how == Death::ShutDown {
+                let _ = self.dismount(node, self.disks[i].signature, now);
+            }
             let slot = self.slot(i, node);
             (slot.keeping, slot.due, slot.mount) = (None, None, None);
             let disk = &mut self.disks[i];
@@ -90,7 +87,7 @@ impl SharedBus {
             }
         }
         let state = &mut self.nodes[usize::from(node.0)];
-        (state.life, state.powered) = (NodeLife::Down, how == NodeStop::Crash);
+        (state.life, state.powered) = (NodeLife::Down, how == Death::Crash);
         self.bus_changed(now);
         reports
     }

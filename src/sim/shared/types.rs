@@ -163,17 +163,6 @@ pub enum ResetScope {
     Target(Signature),
 }
 
-/// How a node stops.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum NodeStop {
-    /// In order, and switched off: what is in the caches is written first.
-    ShutDown,
-    /// The system stops; power stays on.
-    Crash,
-    /// Power fails.
-    PowerCut,
-}
-
 /// What a node's boot did to the bus.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BootReport {

@@ -46,7 +46,7 @@ use super::core::{ChallengeOutcome, Core, ReplicaChallenge};
 use super::io::{About, StreamId, WinsEvent, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
 use super::record::{NameRecord, Owner};
-use crate::base::{Now, Outbox, SimDuration, SimTime};
+use crate::base::{Now, Outbox, SimDuration, SimTime, earliest};
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
     Body, Message, PORT, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
@@ -415,9 +415,14 @@ impl Replication {
     /// The earliest deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let own = [self.verification.next_check(), self.next_announcement, self.next_cleaning];
-        let pulls = self.states.iter().filter_map(|state| state.next_pull);
-        let associations = self.associations.values().filter_map(|a| a.deadline);
-        pulls.chain(associations).chain(own.into_iter().flatten()).min()
+        let mut next = earliest(&own);
+        for state in &self.states {
+            next = earliest(&[next, state.next_pull]);
+        }
+        for association in self.associations.values() {
+            next = earliest(&[next, association.deadline]);
+        }
+        next
     }
 
     /// Owners of which no record is left are forgotten, once a verification interval (event 4288). Partners

@@ -3,7 +3,7 @@
 //! The layout is RFC 1002 4.2.1: header of 12 bytes, question, answer, authority, additional. Counts say
 //! which of the four are there; a count above one is refused.
 
-use super::{DecodeError, Flags, NamePacket, Question, Rcode, Record};
+use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, Record};
 use crate::base::{ByteReader, Misread};
 use crate::wire::name::{NetbiosName, ScopeId, first_level};
 
@@ -14,16 +14,39 @@ pub(super) const FIRST_NAME: u16 = 0xC000 | HEADER_LEN as u16;
 
 /// The transaction id and flags of a packet, without a look at the rest; `None` if it is shorter than a
 /// header.
+#[inline]
 pub fn peek(bytes: &[u8]) -> Option<(u16, Flags)> {
     let header = bytes.get(..HEADER_LEN)?;
     let word = |at: usize| u16::from_be_bytes([header[at], header[at + 1]]);
     Some((word(0), Flags(word(2))))
 }
 
+/// The first name of a packet, in any scope, without a look at the rest: it tells whose business that is.
+pub fn peek_name(bytes: &[u8]) -> Option<NetbiosName> {
+    first_level::decode(bytes.get(HEADER_LEN..)?).ok().map(|(name, ..)| name)
+}
+
+/// Whether a request is that of a member who comes into a group, stays or leaves. Such a one ends with its
+/// only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9); one that is laid out otherwise is not recognised.
+pub fn peek_is_of_member(bytes: &[u8]) -> bool {
+    let is_request = peek(bytes).is_some_and(|(_, flags)| !flags.is_response());
+    let has_claim = is_request && bytes[4..HEADER_LEN] == [0, 1, 0, 0, 0, 0, 0, 1];
+    let Some(&[0, 6, f0, f1, ..]) = bytes.last_chunk::<8>() else { return false };
+    has_claim && NbFlags(u16::from_be_bytes([f0, f1])).is_group()
+}
+
+#[cfg(test)]
+thread_local! {
+    /// How many packets this thread has decoded.
+    pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
 impl<'a> NamePacket<'a> {
     /// Reads a packet. Bytes after the last record are kept in `trailing`.
     #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
+        #[cfg(test)]
+        DECODED.set(DECODED.get() + 1);
         let mut reader = ByteReader::<DecodeError>::new(bytes);
         let [i0, i1, f0, f1, counts @ ..] = reader.array::<HEADER_LEN>()?;
         let counts = counts.as_chunks().0;

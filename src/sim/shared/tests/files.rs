@@ -59,7 +59,7 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
         let _ = bus.overwrite(A, Q, "o", &new, now);
         let last = bus.append(A, Q, "a", &new, Flush::Through, now);
         let when = Streams::new(seed).stream("when").between(now.nanos(), last.at.nanos());
-        bus.stop(A, NodeStop::PowerCut, SimTime(when), &mut chance(seed));
+        bus.stop(A, Death::PowerCut, SimTime(when), &mut chance(seed));
         let now = taken_by_b(&mut bus, t(10_000));
         replaced.insert(content(&mut bus, B, "r", now));
         overwritten.insert(content(&mut bus, B, "o", now).expect("it was there"));
@@ -82,7 +82,7 @@ fn what_was_answered_before_a_power_cut_is_there() {
         let now = online(&mut bus, A, Q, t(0));
         let first = bus.append(A, Q, "log", b"first", Flush::Through, now);
         let _ = bus.append(A, Q, "log", &[9; 900], Flush::Through, first.at);
-        bus.stop(A, NodeStop::PowerCut, first.at, &mut chance(seed));
+        bus.stop(A, Death::PowerCut, first.at, &mut chance(seed));
         let now = taken_by_b(&mut bus, t(10_000));
         let bytes = content(&mut bus, B, "log", now).expect("it was answered");
         assert_eq!(&bytes[..5], b"first");
@@ -109,7 +109,7 @@ fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
     assert_eq!(early, bus.look(due), "nothing else changed");
     let later = due + SimDuration::from_secs(1);
     let _ = bus.append(A, Q, "log", b"ef", Flush::Behind, later);
-    bus.stop(A, NodeStop::Crash, later, &mut chance(1));
+    bus.stop(A, Death::Crash, later, &mut chance(1));
     let now = taken_by_b(&mut bus, t(10_000));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"aBCd".to_vec()), "the rest was in memory");
     assert_eq!(happened(&mut bus).len(), 2, "a reset and a check");
@@ -251,7 +251,7 @@ fn a_database_on_a_shared_disk_moves_with_it() {
     let done = lease.submit(now).expect("there was something to do");
     bus.pause(A, done);
     let now = taken_by_b(&mut bus, done);
-    assert!(!lease.is_valid() && !lease.exists("wins\\wins.mdb"));
+    assert!(!lease.is_valid() && lease.open("wins\\wins.mdb").len().is_err());
     assert!(put(&database, 2).is_err(), "it writes through the old lease");
     assert!(lease.submit(now).is_none());
     let lease = bus.lease(B, Q, now).expect("it is online");
@@ -369,11 +369,11 @@ fn a_node_that_dies_takes_only_its_own_writes_along() {
         let now = taken_by_b(&mut bus, now);
         let lease = bus.lease(B, Q, now).expect("it is online");
         let written = bus.overwrite(B, Q, "f", &[5; 4000], now);
-        assert_eq!(bus.stop(A, NodeStop::PowerCut, now, &mut chance(seed)), []);
+        assert_eq!(bus.stop(A, Death::PowerCut, now, &mut chance(seed)), []);
         assert!(lease.is_valid() && lease.open("f").len().is_ok());
         assert_eq!(content(&mut bus, B, "f", now), Some(vec![5; 4000]));
         assert!(written.at > now);
-        let reports = bus.stop(B, NodeStop::PowerCut, now, &mut chance(seed));
+        let reports = bus.stop(B, Death::PowerCut, now, &mut chance(seed));
         assert_eq!((reports.len(), reports[0].0), (1, Q), "B's were in flight");
         assert!(lease.open("f").len().is_err());
     }

@@ -7,6 +7,7 @@ mod volumes;
 
 use super::*;
 use crate::base::{SimDuration, Stream, Streams};
+use crate::sim::Death;
 use crate::sim::disk::DiskLease;
 
 pub(super) const A: Initiator = Initiator(0);

@@ -221,7 +221,7 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
             Ok(Done)
         }
         Step::Crash => {
-            bus.stop(node, NodeStop::PowerCut, now, &mut chance(1));
+            bus.stop(node, Death::PowerCut, now, &mut chance(1));
             Ok(Done)
         }
         Step::Boot => {

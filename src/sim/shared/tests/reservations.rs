@@ -119,7 +119,7 @@ fn a_crash_leaves_the_reservation_and_the_nodes_driver_renews_no_more() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
     bus.keep(A, Q, t(0)).expect("it holds it");
-    bus.stop(A, NodeStop::PowerCut, t(1000), &mut chance(1));
+    bus.stop(A, Death::PowerCut, t(1000), &mut chance(1));
     assert_eq!(bus.reserve(B, Q, t(20_000)).result, Err(ScsiError::Conflict));
     assert_eq!(bus.reserve(A, Q, t(20_000)).result, Err(ScsiError::NodeDown));
     let _ = bus.reset(B, ResetScope::Bus, t(20_001));
@@ -137,10 +137,10 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         let _ = bus.reserve(B, Q, t(0));
         bus.keep(B, Q, t(0)).expect("it holds it");
         let mut chance = chance(1);
-        bus.stop(A, NodeStop::Crash, t(1000), &mut chance);
+        bus.stop(A, Death::Crash, t(1000), &mut chance);
         assert_eq!(bus.test(B, Q, t(1000)).result, Ok(()), "a crashed node has power");
         bus.boot(A, t(1500));
-        bus.stop(A, NodeStop::ShutDown, t(2000), &mut chance);
+        bus.stop(A, Death::ShutDown, t(2000), &mut chance);
         let alone = if terminates { Err(ScsiError::BusDown) } else { Ok(()) };
         assert_eq!(bus.test(B, Q, t(2000)).result, alone, "Q169414");
         // The survivor stops as well (event 1006): its renewal fails.
@@ -219,7 +219,7 @@ fn quirks_of_boots_and_bounds() {
     });
     assert_eq!(bus.reserve(A, D, t(0)).result, Err(ScsiError::NoSuchDisk), "Q256326");
     let _ = bus.reserve(A, Q, t(0));
-    bus.stop(B, NodeStop::Crash, t(10), &mut chance(1));
+    bus.stop(B, Death::Crash, t(10), &mut chance(1));
     assert!(bus.boot(B, t(20)).reset, "Q174795");
     assert_eq!(bus.holder(Q), None);
     assert_eq!(bus.boot(B, t(30)), BootReport::default(), "it runs already");
@@ -227,7 +227,7 @@ fn quirks_of_boots_and_bounds() {
     let mut bus = bus_with(|params| params.quirks.array_lost_after_boots = Some(3));
     let _ = bus.reserve(A, Q, t(0));
     for boot in 1..=3 {
-        bus.stop(B, NodeStop::Crash, t(boot), &mut chance(1));
+        bus.stop(B, Death::Crash, t(boot), &mut chance(1));
         let lost = bus.boot(B, t(boot)).arrays_lost;
         assert_eq!(lost, if boot == 3 { vec![Q] } else { vec![] }, "Q195636, boot {boot}");
     }

@@ -110,7 +110,7 @@ fn a_check_that_is_stopped_leaves_the_volume_as_it_was() {
         let _ = bus.reserve(A, Q, t(0));
         let mount = bus.mount(A, Q, MountRule::default(), t(0));
         if crash {
-            bus.stop(A, NodeStop::Crash, t(20_000), &mut chance(1));
+            bus.stop(A, Death::Crash, t(20_000), &mut chance(1));
         } else {
             bus.give_up(A, Q, t(20_000));
             let status = Chkdsk::Aborted;
@@ -130,9 +130,9 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
     // How the node leaves, and whether the next mount checks.
     let leave: [(Leave, bool); 5] = [
         (|bus, now| drop(bus.dismount(A, Q, now)), false),
-        (|bus, now| drop(bus.stop(A, NodeStop::ShutDown, now, &mut chance(1))), false),
-        (|bus, now| drop(bus.stop(A, NodeStop::Crash, now, &mut chance(1))), true),
-        (|bus, now| drop(bus.stop(A, NodeStop::PowerCut, now, &mut chance(1))), true),
+        (|bus, now| drop(bus.stop(A, Death::ShutDown, now, &mut chance(1))), false),
+        (|bus, now| drop(bus.stop(A, Death::Crash, now, &mut chance(1))), true),
+        (|bus, now| drop(bus.stop(A, Death::PowerCut, now, &mut chance(1))), true),
         (|bus, now| bus.give_up(A, Q, now), true),
     ];
     for by_log in [false, true] {
@@ -148,7 +148,7 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
     let now = online(&mut bus, A, Q, t(0));
     let dismount = bus.dismount(A, Q, now);
     assert!(dismount.at > now);
-    bus.stop(A, NodeStop::PowerCut, now, &mut chance(1));
+    bus.stop(A, Death::PowerCut, now, &mut chance(1));
     assert!(bus.needs_check(Q, dismount.at));
     // A mount without a check, in order, does not make it clean.
     let _ = bus.reset(B, ResetScope::Bus, t(3000));

@@ -1,0 +1,230 @@
+//! Programs at work: they start, write, stop and crash, each step an event of their host.
+
+use super::happening::What;
+use super::host::{Death, HostId, Life};
+use super::kernel::Kernel;
+use super::kind;
+use super::service::Notice;
+use super::system::{Program, ProgramState, SystemPart};
+use super::waiting::{ProgramStep, Waiting};
+use super::world::World;
+use crate::base::{ActorId, Scheduler, SimDuration, Stream};
+use crate::registry::{KeyPath, Value};
+
+/// Program `p` of host `h`, with the world that it acts in.
+pub(super) struct ProgramAtWork<'a> {
+    world: &'a mut World,
+    sched: &'a mut Kernel,
+    h: usize,
+    p: usize,
+}
+
+impl World {
+    /// A program of a host ends without a word. Nothing if it does not run.
+    pub fn crash_program(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
+        let h = id.0 as usize;
+        let Some(p) = self.hosts[h].system().and_then(|own| own.program(name)) else { return };
+        ProgramAtWork { world: self, sched, h, p }.crash();
+        self.rearm(h, sched);
+    }
+
+    pub(super) fn each_program(&mut self, h: usize, sched: &mut Kernel, f: fn(&mut ProgramAtWork)) {
+        for p in 0..self.hosts[h].system().map_or(0, |system| system.programs.len()) {
+            f(&mut ProgramAtWork { world: self, sched, h, p });
+        }
+    }
+
+    /// What a notice has to do with programs and addresses, after all services have heard it.
+    pub(super) fn system_hears(&mut self, h: usize, notice: &Notice, sched: &mut Kernel) {
+        let (name, act): (_, fn(&mut ProgramAtWork)) = match notice {
+            Notice::Run(name, _) => (name, |program| program.start()),
+            Notice::Halt(name, Death::ShutDown) => (name, |program| program.stop()),
+            Notice::Halt(name, _) => (name, |program| program.end(true)),
+            Notice::AddressDown { interface, .. } => return self.net.detach(*interface),
+            _ => return,
+        };
+        if let Some(p) = self.hosts[h].system().and_then(|system| system.program(name)) {
+            act(&mut ProgramAtWork { world: self, sched, h, p });
+        }
+    }
+
+    pub(super) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
+        let host = &mut self.hosts[h];
+        let Some(system) = &mut host.system else { return };
+        if host.life == Life::Paused {
+            return system.waiting.overdue.push(number);
+        }
+        let Some(due) = system.waiting.list.remove(&number) else { return };
+        if system.programs[due.program].life == due.life {
+            ProgramAtWork { world: self, sched, h, p: due.program }.step(due.step);
+        }
+        self.rearm(h, sched);
+    }
+}
+
+impl ProgramAtWork<'_> {
+    /// Its host has booted.
+    pub(super) fn boot(&mut self) {
+        if self.program().spec.automatic {
+            self.start();
+        }
+    }
+
+    /// Starts it. One that somebody has started already just goes on.
+    fn start(&mut self) {
+        match self.program().state {
+            ProgramState::Stopped => {
+                let spec = &self.becomes(ProgramState::Starting).spec;
+                let ((low, high), odds) = (spec.starts_in, spec.start_fails);
+                let (takes, well) = self.draw(|s| (s.duration(low, high), !s.chance(odds)));
+                self.plan(takes, ProgramStep::Started { well });
+            }
+            ProgramState::Running => self.notify(Notice::Runs),
+            ProgramState::Starting | ProgramState::Stopping => {}
+        }
+    }
+
+    /// Tells it to stop.
+    fn stop(&mut self) {
+        match self.program().state {
+            ProgramState::Stopped => self.notify(Notice::Fell),
+            ProgramState::Stopping => {}
+            ProgramState::Starting | ProgramState::Running => {
+                let spec = &self.becomes(ProgramState::Stopping).spec;
+                let (low, high) = spec.stops_in;
+                let (values, files) = (spec.writes.len(), spec.files.len());
+                let takes = self.draw(|s| s.duration(low, high));
+                self.plan(takes, ProgramStep::Stopped);
+                // One that is slow to stop has work to bring to its end: it goes on with its files.
+                (values..values + files).for_each(|write| self.plan_write(write));
+            }
+        }
+    }
+
+    /// Ends it at once; no service is told.
+    pub(super) fn end(&mut self, closes_keys: bool) {
+        if self.program().state == ProgramState::Stopped {
+            return;
+        }
+        let name = self.becomes(ProgramState::Stopped).spec.name.clone();
+        if closes_keys {
+            self.system().hives.registry.close_all(&name);
+        }
+        self.world.tell(self.h, What::Program { program: self.p as u16, runs: false }, self.sched);
+    }
+
+    fn crash(&mut self) {
+        if self.program().state != ProgramState::Stopped {
+            self.end(true);
+            self.notify(Notice::Fell);
+        }
+    }
+
+    fn step(&mut self, step: ProgramStep) {
+        match step {
+            ProgramStep::Started { well } => self.started(well),
+            ProgramStep::Stopped => {
+                let leaks = self.program().spec.leaks_handles;
+                self.end(!leaks);
+                self.notify(Notice::Fell);
+            }
+            ProgramStep::Crash => self.crash(),
+            ProgramStep::Write(write) => {
+                self.write(write);
+                self.plan_write(write);
+            }
+        }
+    }
+
+    /// It has come so far as to look at its parameters.
+    fn started(&mut self, well: bool) {
+        let spec = self.program().spec.clone();
+        let registry = &mut self.system().hives.registry;
+        let found = spec.needs.iter().all(|(key, name, data)| {
+            let there = registry.get(key, name);
+            there.is_some_and(|there| data.as_ref().is_none_or(|data| data == there))
+        });
+        if !well || !found {
+            self.becomes(ProgramState::Stopped);
+            return self.notify(Notice::Fell);
+        }
+        for key in &spec.keeps_open {
+            // A key that is not there cannot be kept open: the program does without.
+            let _ = registry.open(key, &spec.name);
+        }
+        self.becomes(ProgramState::Running);
+        self.world.tell(self.h, What::Program { program: self.p as u16, runs: true }, self.sched);
+        (0..spec.writes.len() + spec.files.len()).for_each(|write| self.plan_write(write));
+        if let Some(mean) = spec.crashes_every {
+            let after = self.draw(|s| s.exponential(mean));
+            self.plan(after, ProgramStep::Crash);
+        }
+        self.notify(Notice::Runs);
+    }
+
+    fn plan_write(&mut self, write: usize) {
+        let spec = &self.program().spec;
+        let (low, high) = match write.checked_sub(spec.writes.len()) {
+            Some(file) => spec.files[file].every,
+            None => spec.writes[write].every,
+        };
+        // A gap of zero would never get anywhere.
+        let after = self.draw(|s| s.duration(low, high)).max(SimDuration(1));
+        self.plan(after, ProgramStep::Write(write));
+    }
+
+    fn write(&mut self, write: usize) {
+        let (h, spec) = (self.h, &self.program().spec);
+        if let Some(file) = write.checked_sub(spec.writes.len()) {
+            let file = spec.files[file].clone();
+            return self.world.write_shared_file(h, &file.path, file.flush, self.sched);
+        }
+        let (write, hive) = (spec.writes[write].clone(), spec.hive);
+        let key = match hive {
+            Some(hive) => KeyPath::parse(hive).and_then(|hive| hive.join(write.key.as_str())),
+            None => Ok(write.key),
+        };
+        let (Ok(key), name) = (key, write.value) else { return };
+        let registry = &mut self.system().hives.registry;
+        let found = registry.get(&key, &name).and_then(Value::as_dword);
+        let data = write.data.unwrap_or(Value::Dword(found.unwrap_or(0).wrapping_add(1)));
+        if hive.is_some() {
+            return self.world.notify(h, Notice::Write { key, name, data }, self.sched);
+        }
+        // A full or corrupt hive refuses: the program goes on without.
+        let _ = registry.set(&key, &name, data);
+        self.world.registry_changed(h, Some(&key), self.sched);
+    }
+
+    fn plan(&mut self, after: SimDuration, step: ProgramStep) {
+        let waiting = Waiting { program: self.p, life: self.program().life, step };
+        let payload = kind::WAITING | self.system().waiting.add(waiting);
+        self.sched.schedule(self.sched.now() + after, ActorId(self.h as u32), payload);
+    }
+
+    /// Tells services that it runs, or does not any more.
+    fn notify(&mut self, notice: fn(std::sync::Arc<str>) -> Notice) {
+        let notice = notice(self.program().spec.name.as_str().into());
+        self.world.notify(self.h, notice, self.sched);
+    }
+
+    fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
+        self.world.streams().draw(&mut self.program().chance, draw)
+    }
+
+    /// What was planned until now is void.
+    fn becomes(&mut self, state: ProgramState) -> &Program {
+        let program = self.program();
+        (program.state, program.life) = (state, program.life + 1);
+        program
+    }
+
+    fn program(&mut self) -> &mut Program {
+        let p = self.p;
+        &mut self.system().programs[p]
+    }
+
+    fn system(&mut self) -> &mut SystemPart {
+        self.world.hosts[self.h].system.as_mut().expect("the program was found in it")
+    }
+}
