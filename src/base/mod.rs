@@ -21,5 +21,22 @@ pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[cfg(test)]
 pub use seeds::seeds;
-pub use time::{SimDuration, SimTime, WallTime};
+pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 pub use visible::{VisibleWriter, visible, visible_json};
+
+/// A type of its own for places in one list.
+macro_rules! index_type {
+    ($(#[$doc:meta])* $name:ident) => {
+        $(#[$doc])*
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+        pub struct $name(pub u32);
+
+        impl $name {
+            /// The index as a `usize`, for slices.
+            pub const fn index(self) -> usize {
+                self.0 as usize
+            }
+        }
+    };
+}
+pub(crate) use index_type;

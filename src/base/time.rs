@@ -251,6 +251,26 @@ impl fmt::Debug for WallTime {
     }
 }
 
+/// A duration drawn anew each time, from `low` to `high`, both included; equal for a fixed one.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub struct DurationRange {
+    /// The shortest.
+    pub low: SimDuration,
+    /// The longest.
+    pub high: SimDuration,
+}
+
+impl DurationRange {
+    /// A fixed duration.
+    pub const fn fixed(d: SimDuration) -> DurationRange {
+        DurationRange { low: d, high: d }
+    }
+    /// The shortest and the longest.
+    pub const fn ends(self) -> (SimDuration, SimDuration) {
+        (self.low, self.high)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

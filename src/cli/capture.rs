@@ -43,7 +43,7 @@ impl CaptureFile {
             CaptureWriter::new(folder.create(FILE)?, plan.epoch_unix_s).map_err(bad)?;
         let mut subnets = Vec::new();
         for subnet in &plan.subnets {
-            let broadcast = subnet.broadcast();
+            let broadcast = subnet.prefix.broadcast();
             subnets.push((writer.interface(&subnet.name).map_err(bad)?, broadcast));
         }
         let mut links = Vec::new();

@@ -1,14 +1,12 @@
 //! From a plan to a world: every part of the plan becomes a part of the network or a host.
 
 use crate::base::Streams;
-use crate::net::{Network, Prefix, TopologyError};
+use crate::net::{Network, TopologyError};
 use crate::protocols::setups;
 use crate::registry::Registry;
-use crate::scenario::{
-    HostPlan, HostRef, InterfacePlan, LinkPlan, Places, Plan, RawWorld, RouterPlan,
-};
+use crate::scenario::{HostPlan, HostRef, LinkPlan, Places, Plan, RawWorld, RouterPlan};
 use crate::sim::kernel::Kernel;
-use crate::sim::{AdapterSpec, HostSpec, SystemSpec, World};
+use crate::sim::{HostSpec, SystemSpec, World};
 use crate::wire::NameError;
 use thiserror::Error;
 
@@ -23,9 +21,6 @@ pub enum BuildError {
         /// Why.
         error: TopologyError,
     },
-    /// A subnet's prefix is none.
-    #[error("{0} has no network of 8 to 30 bits")]
-    Prefix(String),
     /// A computer's or domain's name is no NetBIOS name.
     #[error(transparent)]
     Name(#[from] NameError),
@@ -52,18 +47,16 @@ pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> 
     }
     let mut net = Network::new(streams);
     for subnet in &plan.subnets {
-        let prefix = Prefix::new(subnet.network, subnet.prefix);
-        let prefix = prefix.ok_or_else(|| BuildError::Prefix(subnet.name.clone()))?;
         let actor = actor(&mut kernel, format!("subnet {}", subnet.name));
-        net.add_subnet(&subnet.name, actor, prefix, subnet.medium).map_err(failed(&subnet.name))?;
+        net.add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
+            .map_err(failed(&subnet.name))?;
     }
     for RouterPlan { name, attached, config, .. } in &plan.routers {
-        let attached: Vec<_> = attached.iter().map(|&(on, address)| (on.id(), address)).collect();
         let actor = actor(&mut kernel, format!("router {name}"));
-        net.add_router(name, actor, &attached, *config).map_err(failed(name))?;
+        net.add_router(name, actor, attached, *config).map_err(failed(name))?;
     }
     for LinkPlan { name, ends: [a, b], medium } in &plan.links {
-        net.add_link(name, a.id(), b.id(), *medium).map_err(failed(name))?;
+        net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
     }
     let fault_actors =
         plan.faults.iter().map(|f| actor(&mut kernel, format!("fault {}", f.label))).collect();
@@ -85,7 +78,7 @@ pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> 
     setups().try_for_each(|setup| setup.install(raw))?;
     install(plan, false, raw);
     for host in plan.host_refs().filter(|&host| plan.has_registry(host)) {
-        let name = &plan.hosts[host.index()].name;
+        let name = plan.name_of(host);
         raw.world.install(host.id(), system(plan, host), name, raw.sched).map_err(failed(name))?;
     }
     setups().for_each(|setup| setup.join(raw));
@@ -112,7 +105,7 @@ fn machine(plan: &Plan, host: &HostPlan, streams: Streams) -> HostSpec {
     let drift = signed(&mut stream, clock.drift_ppb).clamp(i32::MIN.into(), i32::MAX.into()) as i32;
     let epoch = i64::try_from(plan.epoch_unix_s.saturating_mul(1_000_000_000)).unwrap_or(i64::MAX);
     let clock = (epoch.saturating_add(offset), drift);
-    HostSpec { subnet: host.subnet.id(), address: host.address, clock }
+    HostSpec { subnet: host.subnet, address: host.address, clock }
 }
 
 /// Its further adapters, its registry and its programs.
@@ -121,12 +114,7 @@ fn system(plan: &Plan, host: HostRef) -> SystemSpec {
     for file in &group.registry {
         registry.apply(&file.contents);
     }
-    let adapter = |i: &InterfacePlan| AdapterSpec {
-        subnet: i.subnet.id(),
-        address: i.address,
-        bound: i.bound,
-    };
-    let interfaces = plan.hosts[host.index()].interfaces.iter().map(adapter).collect();
+    let interfaces = plan.hosts[host.index()].interfaces.clone();
     SystemSpec { interfaces, registry, programs: group.programs.clone(), disk: group.disk }
 }
 

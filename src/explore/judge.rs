@@ -177,8 +177,8 @@ impl Judge {
             if let Follow::Signal(signal) = &mut expectation.follow {
                 signal.set_first(match &expectation.plan.condition.how {
                     How::Level(level) => (level.now)(view),
-                    // It is false before they have told anything.
-                    How::Each(_) => Some(false),
+                    // It is true of none before they have told anything, which may be enough.
+                    How::Each(each) => Some(each.at_least.is_never()),
                     _ => None,
                 });
             }

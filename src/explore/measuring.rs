@@ -75,7 +75,7 @@ impl Measuring {
             self.damage.outage(outage);
         }
         let mut out = Readings::default();
-        if self.plan.looked_up().next().is_some() {
+        if self.plan.has_lookups() {
             self.lookups.measures(out.under(Heading::Names));
         }
         self.lookups.charts(&mut out.series, &mut out.histograms);

@@ -9,9 +9,7 @@ use crate::measure::definition::Definition;
 use crate::measure::figures::value as in_words;
 use crate::measure::lookups::Answer;
 use crate::measure::{Measure, Verdict, catalogue, faults};
-use crate::scenario::{
-    Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View, grows_within,
-};
+use crate::scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
 
 /// Look-ups counted within a stretch.
 #[derive(Copy, Clone, Default, Debug)]
@@ -154,7 +152,7 @@ pub(super) fn measure_is_final(Measured { name, figure, limit }: &Measured, hold
         (Figure::Max, Some(measure)) => !measure.may_fall,
         _ => false,
     };
-    grows && grows_within(holds, limit.at_least.is_some(), limit.at_most.is_some())
+    grows && limit.is_final(holds)
 }
 
 /// The verdict on a measure: what was measured, how much it is, and what was wanted.

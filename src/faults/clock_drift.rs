@@ -1,18 +1,17 @@
 //! A clock that runs fast or slow.
 
 use super::*;
+use crate::scenario::table_word;
 
-pub(super) const CLOCK_DRIFT: Word<Fault> = word(
+pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
     key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),
     "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
-    |build, entry| {
-        let table = entry.node.table()?;
+    |build, table| {
         let hosts = build.target(table.get("hosts")?);
         // Parts per billion.
         let (low, high) = table.parse("by", values::drift_range)?;
         if low != high {
-            let span = table.get("by").map(|node| node.span).unwrap_or_default();
-            build.mistake(span, "a fault's drift is one value, not a range");
+            build.mistake(table.span("by"), "a fault's drift is one value, not a range");
         }
         let gain = |ppb: i64| {
             move |host: HostRef, stage: &mut Stage<'_>| {

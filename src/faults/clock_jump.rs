@@ -1,13 +1,13 @@
 //! A jump of a clock (Q246568). It is over at once; one that lasts is taken back at its end.
 
 use super::*;
+use crate::scenario::table_word;
 
-pub(super) const CLOCK_JUMP: Word<Fault> = word(
+pub(super) const CLOCK_JUMP: Word<Fault> = table_word(
     key("clock_jump", Table(&JUMP), "Clocks jump."),
     "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days is due at once, \
      or not for a long time.",
-    |build, entry| {
-        let table = entry.node.table()?;
+    |build, table| {
         let hosts = build.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
         let jump = |by: i64| {

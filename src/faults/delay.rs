@@ -3,17 +3,17 @@
 use super::packets::impaired;
 use super::*;
 use crate::net::Impairment;
+use crate::scenario::table_word;
 
-pub(super) const DELAY: Word<Fault> = word(
+pub(super) const DELAY: Word<Fault> = table_word(
     key("delay", Table(&WINDOW), "Datagrams take longer."),
     "The direct line is down and traffic goes the long way round, or a backup fills the line: everything arrives, \
      but late.",
-    |build, entry| {
-        impaired(build, entry, |table| {
-            let by = table.parse("by", values::range)?;
-            let fate = format!("take {} longer", amounts::drawn(by));
-            Some((Impairment::Delay(by.low, by.high), "datagrams".into(), fate))
-        })
+    |build, table| {
+        let by = table.parse("by", values::range);
+        let fate = |by| format!("take {} longer", amounts::drawn(by));
+        let how = by.map(|by| (Impairment::Delay(by.low, by.high), "datagrams".into(), fate(by)));
+        impaired(build, table, how)
     },
 );
 

@@ -1,19 +1,14 @@
 //! Duplicates: datagrams arrive twice.
 
 use super::loss::WINDOW;
-use super::packets::impaired;
+use super::packets::by_odds;
 use super::*;
 use crate::net::Impairment;
+use crate::scenario::table_word;
 
-pub(super) const DUPLICATE: Word<Fault> = word(
+pub(super) const DUPLICATE: Word<Fault> = table_word(
     key("duplicate", Table(&WINDOW), "Datagrams arrive twice."),
     "Two switches are joined by two cables, or a radio bridge sends again what had arrived: whoever is asked \
      answers twice.",
-    |build, entry| {
-        impaired(build, entry, |table| {
-            let odds = table.parse("odds", values::odds)?;
-            let what = format!("{} of datagrams", amounts::odds(odds));
-            Some((Impairment::Duplicate(odds), what, "arrive twice".into()))
-        })
-    },
+    |build, table| by_odds(build, table, Impairment::Duplicate, "arrive twice"),
 );

@@ -1,20 +1,15 @@
 //! Losses: datagrams are lost, on top of what the network loses anyway.
 
-use super::packets::impaired;
+use super::packets::by_odds;
 use super::*;
 use crate::net::Impairment;
+use crate::scenario::table_word;
 
-pub(super) const LOSS: Word<Fault> = word(
+pub(super) const LOSS: Word<Fault> = table_word(
     key("loss", Table(&WINDOW), "Datagrams are lost."),
     "A bad cable, a line that is full or a weak radio link: some packets never arrive, and whoever waits for them \
      has to ask again.",
-    |build, entry| {
-        impaired(build, entry, |table| {
-            let odds = table.parse("odds", values::odds)?;
-            let what = format!("{} of datagrams", amounts::odds(odds));
-            Some((Impairment::Loss(odds), what, "are lost".into()))
-        })
-    },
+    |build, table| by_odds(build, table, Impairment::Loss, "are lost"),
 );
 
 pub(super) static WINDOW: Spec = spec(

@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::base::ActorId;
-use crate::net::Members;
-use crate::scenario::SubnetRef;
+use crate::net::{Members, SubnetId};
 use crate::scenario::document::Value;
 
 pub(super) const PARTITION: Word<Fault> = word(
@@ -28,7 +27,7 @@ static SIDES: Spec = spec(
 /// Whoever stands on these subnets at that moment, and these hosts, in order, wherever they are.
 #[derive(Default)]
 struct Side {
-    subnets: Vec<SubnetRef>,
+    subnets: Vec<SubnetId>,
     hosts: Vec<HostRef>,
 }
 
@@ -42,7 +41,7 @@ fn partition(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
             (from, to, false)
         }
         Value::Table(table) => {
-            let one_way = table.switch("one_way").unwrap_or(false);
+            let one_way = table.is_on("one_way");
             (table.get("from")?, table.get("to")?, one_way)
         }
         _ => return None,
@@ -91,7 +90,7 @@ impl Side {
 
     fn members(&self) -> Members {
         Members {
-            subnets: self.subnets.iter().map(|subnet| subnet.id()).collect(),
+            subnets: self.subnets.clone(),
             hosts: self.hosts.iter().map(|host| ActorId(host.0)).collect(),
         }
     }

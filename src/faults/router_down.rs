@@ -1,7 +1,7 @@
 //! A dead router: it forwards nothing.
 
 use super::*;
-use crate::scenario::RouterRef;
+use crate::net::RouterId;
 
 pub(super) const ROUTER_DOWN: Word<Fault> = word(
     key("router_down", Refs("router"), "Routers forward nothing."),
@@ -15,7 +15,7 @@ pub(super) const ROUTER_DOWN: Word<Fault> = word(
         let says = format!("router {} forwards nothing", names.join(", "));
         Some(Fault::new(says, move |hit, stage| {
             for &router in &routers {
-                hit.breaks(Carrier::Router(RouterRef(router).id()), stage);
+                hit.breaks(Carrier::Router(RouterId(router)), stage);
             }
             Undo::NOTHING
         }))

@@ -1,17 +1,17 @@
 //! A crash of one service or program, while its host goes on. It is over at once.
 
 use super::*;
+use crate::scenario::table_word;
 use crate::sim::{ProgramState, World};
 
-pub(super) const SERVICE_CRASH: Word<Fault> = word(
+pub(super) const SERVICE_CRASH: Word<Fault> = table_word(
     key("service_crash", Table(&CRASH), "A service ends without a word."),
     "One program ends with an error while its machine runs on; who looks at the machine alone sees nothing.",
-    |build, entry| {
-        let table = entry.node.table()?;
+    |build, table| {
         let hosts = table.get("on").and_then(|node| build.target(node))?;
         let service = table.get("service")?;
         let program = service.text()?.to_string();
-        build.have_program(&hosts, &program, service.span);
+        build.have_program(&hosts.hosts, &program, service.span);
         let says = format!("{program} on {} crashes", build.words().target(&hosts));
         let same = program.clone();
         let crash = move |host: HostRef, stage: &mut Stage<'_>| {

@@ -1,15 +1,15 @@
 //! A slow disk: its operations take so many times as long. Of several such faults the slowest counts.
 
 use super::*;
+use crate::scenario::table_word;
 
 const SLOW: &str = "slow disk";
 
-pub(super) const SLOW_DISK: Word<Fault> = word(
+pub(super) const SLOW_DISK: Word<Fault> = table_word(
     key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
     "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many times as long, \
      and so does every answer that waits for it.",
-    |build, entry| {
-        let table = entry.node.table()?;
+    |build, table| {
         let hosts = build.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;

@@ -36,6 +36,11 @@ impl Prefix {
         Ipv4Addr::from(self.network | !self.mask())
     }
 
+    /// How many bits the network part has.
+    pub fn bits(self) -> u8 {
+        self.bits
+    }
+
     /// Its mask.
     pub fn netmask(self) -> Ipv4Addr {
         Ipv4Addr::from(self.mask())

@@ -1,21 +1,24 @@
 //! The parts of a network: identities, settings and the mistakes a description can contain.
 
 use super::address::{AddressTable, Prefix};
-use crate::base::{ActorId, Odds, SimDuration};
+use crate::base::{ActorId, Odds, SimDuration, index_type};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
-/// A subnet: a broadcast domain with its own range of addresses.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct SubnetId(pub u32);
+index_type!(
+    /// A subnet: a broadcast domain with its own range of addresses.
+    SubnetId
+);
 
-/// A router.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct RouterId(pub u32);
+index_type!(
+    /// A router.
+    RouterId
+);
 
-/// A point-to-point link between two routers.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct LinkId(pub u32);
+index_type!(
+    /// A point-to-point link between two routers.
+    LinkId
+);
 
 /// A host's place on a subnet. Keeps its number when it moves.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]

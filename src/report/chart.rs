@@ -271,8 +271,8 @@ fn describe(chart: &str, unit: &str, kind: Kind) -> (String, String) {
         "resolve-time" => ("Time a look-up takes", "from question to answer"),
         "queue" => ("Queue length", "requests waiting"),
         _ => match chart.strip_prefix("owners-") {
-            Some(cluster) => {
-                let title = format!("Which node owns the groups of {}", words(cluster));
+            Some(name) => {
+                let title = format!("Which node owns the groups of {}", words(name));
                 return (title, "number of the node, 0 for none".to_string());
             }
             None => ("", ""),

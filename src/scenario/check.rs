@@ -53,7 +53,7 @@ pub fn check_table(table: &Table, spec: &'static Spec, span: Span, out: &mut Mis
         } else if let (Some(first), Some(second)) = (first, second) {
             let message =
                 format!("{} takes only one of `{}` and `{}`", spec.what, first.key, second.key);
-            out.add(Mistake::new(second.key_span, message).hint("put it in an entry of its own"));
+            out.refuse(second.key_span, message, "put it in an entry of its own");
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Conditions: what must hold, or must not, and how that is seen. Which there are stands in `story` and in
 //! the folders of protocols.
 
-use super::explain::amounts::time;
 use super::facts::Facts;
 use super::limits::{Figure, Limit};
 use super::plan::Plan;
@@ -175,16 +174,4 @@ impl Condition {
 /// The first that is not as wanted; where all are, the first, for that is what was not wanted.
 pub fn odd_one<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
     all.iter().copied().find(|&one| !fits(one)).or(all.first().copied())
-}
-
-/// Whether limits of something that only grows are kept (true), or broken, for good.
-pub fn grows_within(holds: bool, at_least: bool, at_most: bool) -> bool {
-    if holds { !at_most } else { !at_least }
-}
-
-/// `at least 5s, at most 10s`.
-pub fn times_within(at_least: Option<SimDuration>, at_most: Option<SimDuration>) -> String {
-    let low = at_least.map(|low| format!("at least {}", time(low)));
-    let high = at_most.map(|high| format!("at most {}", time(high)));
-    [low, high].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

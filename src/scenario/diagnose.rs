@@ -122,6 +122,22 @@ impl Mistake {
         }
     }
 
+    /// Of a `word` that is none of those `known`: with the nearest, and all of them behind `title`.
+    pub fn among(self, word: &str, title: &str, known: &[impl AsRef<str>]) -> Mistake {
+        let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
+        let all = format!("{title}: {}", known.join(", "));
+        self.suggest(nearest(word, known.into_iter())).note(all)
+    }
+
+    /// Where the last line below lists nothing, this stands in its place.
+    pub fn if_none(mut self, note: &str) -> Mistake {
+        if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
+            self.note(note)
+        } else {
+            self
+        }
+    }
+
     /// With a line below.
     pub fn note(mut self, note: impl Into<String>) -> Mistake {
         self.notes.push(note.into());
@@ -132,14 +148,8 @@ impl Mistake {
 impl Mistakes {
     /// No mistakes yet in this text, known to people as `path`.
     pub fn new(path: &str, text: &str, overrides: &[String]) -> Mistakes {
-        Mistakes {
-            path: path.into(),
-            text: text.into(),
-            overrides: overrides.into(),
-            varied: Vec::new(),
-            list: Vec::new(),
-            remarks: Vec::new(),
-        }
+        let (path, text, overrides) = (path.into(), text.into(), overrides.into());
+        Mistakes { path, text, overrides, ..Mistakes::default() }
     }
 
     /// With these texts of `--vary`.
@@ -153,6 +163,11 @@ impl Mistakes {
         if !self.list.contains(&mistake) {
             self.list.push(mistake);
         }
+    }
+
+    /// Adds one with what to do about it.
+    pub fn refuse(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
+        self.add(Mistake::new(span, message).hint(hint));
     }
 
     /// Keeps only those that this says, asked in the order in which they were found.
@@ -302,8 +317,8 @@ impl Mistakes {
                 Some(i) => ("--vary", self.varied.get(i).map_or("", String::as_str), i + 1),
             },
         };
-        let start = floor_boundary(text, span.start as usize);
-        let end = floor_boundary(text, (span.end as usize).max(start));
+        let start = text.floor_char_boundary(span.start as usize);
+        let end = text.floor_char_boundary((span.end as usize).max(start));
         let line_start = text[..start].rfind('\n').map_or(0, |i| i + 1);
         let line_end = text[start..].find('\n').map_or(text.len(), |i| start + i);
         Place {
@@ -391,35 +406,9 @@ pub fn listed<'a>(near: Option<&str>, known: impl Iterator<Item = &'a str>, most
 /// Edits (insert, delete, replace, swap of neighbours) from one word to another. Words longer than 64
 /// characters are never near anything.
 fn distance(a: &str, b: &str) -> usize {
-    let a: Vec<char> = a.to_lowercase().chars().collect();
-    let b: Vec<char> = b.to_lowercase().chars().collect();
-    if a.len() > 64 || b.len() > 64 {
-        return usize::MAX;
-    }
-    let mut rows = vec![vec![0usize; b.len() + 1]; a.len() + 1];
-    for i in 0..=a.len() {
-        for j in 0..=b.len() {
-            rows[i][j] = if i == 0 || j == 0 {
-                i + j
-            } else {
-                let replace = rows[i - 1][j - 1] + usize::from(a[i - 1] != b[j - 1]);
-                let mut best = replace.min(rows[i - 1][j] + 1).min(rows[i][j - 1] + 1);
-                if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
-                    best = best.min(rows[i - 2][j - 2] + 1);
-                }
-                best
-            };
-        }
-    }
-    rows[a.len()][b.len()]
-}
-
-fn floor_boundary(text: &str, mut at: usize) -> usize {
-    at = at.min(text.len());
-    while !text.is_char_boundary(at) {
-        at -= 1;
-    }
-    at
+    let (a, b) = (a.to_lowercase(), b.to_lowercase());
+    let is_long = |word: &str| word.chars().count() > 64;
+    if is_long(&a) || is_long(&b) { usize::MAX } else { strsim::osa_distance(&a, &b) }
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use super::diagnose::{Mistake, Mistakes};
 use super::values::Unfit;
+use std::ops::Range;
+use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 pub use super::types::Span;
@@ -50,7 +52,17 @@ pub struct Entry {
     pub node: Node,
 }
 
+static EMPTY: Table = Table { entries: Vec::new() };
+
 impl Node {
+    /// The table; an empty one for any other value.
+    pub fn keys(&self) -> &Table {
+        self.table().unwrap_or(&EMPTY)
+    }
+    /// The value of the one key that may also stand alone, in place of its table.
+    pub fn or_key(&self, key: &str) -> Option<&Node> {
+        self.table().map_or(Some(self), |table| table.get(key))
+    }
     /// The text, if it is one.
     pub fn text(&self) -> Option<&str> {
         if let Value::Text(text) = &self.value { Some(text) } else { None }
@@ -97,7 +109,7 @@ pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
             _ => Mistake::new(span, format!("this is not TOML: {message}")),
         });
     }
-    convert_table(0, table.get_ref())
+    convert_table(&|range| span_of(0, range), table.get_ref())
 }
 
 /// A value as an override writes it: a text without its quotes where that means the same.
@@ -140,42 +152,20 @@ pub fn write_value(node: &Node) -> String {
 pub fn override_value(n: u32, offset: usize, value: &str) -> Node {
     let whole = span_of(n, offset..offset + value.len());
     // A bare word is a text: --set link.wan.delay=30ms needs no quotes.
-    let parsed = DeValue::parse(value).ok().map(|v| convert(n, v.get_ref(), v.span()).value);
-    match parsed {
-        Some(parsed) if !matches!(parsed, Value::Other(_)) => {
-            let mut node = Node { span: whole, value: parsed };
-            shift(&mut node, offset as u32);
-            node.span = whole;
-            node
-        }
-        _ => Node { span: whole, value: Value::Text(value.to_string()) },
-    }
-}
-
-fn shift(node: &mut Node, by: u32) {
-    node.span.start += by;
-    node.span.end += by;
-    match &mut node.value {
-        Value::List(items) => items.iter_mut().for_each(|n| shift(n, by)),
-        Value::Table(table) => {
-            for entry in &mut table.entries {
-                entry.key_span.start += by;
-                entry.key_span.end += by;
-                shift(&mut entry.node, by);
-            }
-        }
-        _ => {}
-    }
+    let place = |range: Range<usize>| span_of(n, offset + range.start..offset + range.end);
+    let parsed = DeValue::parse(value).ok().map(|parsed| convert(&place, &parsed).value);
+    let parsed = parsed.filter(|parsed| !matches!(parsed, Value::Other(_)));
+    Node { span: whole, value: parsed.unwrap_or_else(|| Value::Text(value.to_string())) }
 }
 
 /// A stretch of the n-th override, or of the file for 0.
-pub fn span_of(source: u32, range: std::ops::Range<usize>) -> Span {
+pub fn span_of(source: u32, range: Range<usize>) -> Span {
     let clip = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
     Span { source, start: clip(range.start), end: clip(range.end) }
 }
 
-fn convert(source: u32, value: &DeValue<'_>, range: std::ops::Range<usize>) -> Node {
-    let value = match value {
+fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) -> Node {
+    let value = match read.get_ref() {
         DeValue::String(text) => Value::Text(text.to_string()),
         DeValue::Integer(n) => {
             let digits = n.as_str().replace('_', "");
@@ -184,21 +174,19 @@ fn convert(source: u32, value: &DeValue<'_>, range: std::ops::Range<usize>) -> N
         DeValue::Float(_) => Value::Other("a decimal number"),
         DeValue::Boolean(on) => Value::Switch(*on),
         DeValue::Datetime(_) => Value::Other("a date"),
-        DeValue::Array(items) => {
-            Value::List(items.iter().map(|i| convert(source, i.get_ref(), i.span())).collect())
-        }
-        DeValue::Table(table) => Value::Table(convert_table(source, table)),
+        DeValue::Array(items) => Value::List(items.iter().map(|i| convert(place, i)).collect()),
+        DeValue::Table(table) => Value::Table(convert_table(place, table)),
     };
-    Node { span: span_of(source, range), value }
+    Node { span: place(read.span()), value }
 }
 
-fn convert_table(source: u32, table: &DeTable<'_>) -> Table {
+fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> Table {
     let mut entries: Vec<Entry> = table
         .iter()
         .map(|(key, value)| Entry {
             key: key.get_ref().to_string(),
-            key_span: span_of(source, key.span()),
-            node: convert(source, value.get_ref(), value.span()),
+            key_span: place(key.span()),
+            node: convert(place, value),
         })
         .collect();
     entries.sort_by_key(|e| e.key_span.start);
@@ -212,12 +200,28 @@ impl Table {
     }
     /// The table below a key; an empty one if there is none.
     pub(crate) fn inner(&self, key: &str) -> &Table {
-        static EMPTY: Table = Table { entries: Vec::new() };
-        self.get(key).and_then(Node::table).unwrap_or(&EMPTY)
+        self.get(key).map_or(&EMPTY, Node::keys)
     }
     /// Where the value of a key stands.
     pub(crate) fn span(&self, key: &str) -> Span {
-        self.get(key).map(|node| node.span).unwrap_or_default()
+        self.span_or(key, Span::default())
+    }
+    /// The same, or another place if it is not there.
+    pub(crate) fn span_or(&self, key: &str, other: Span) -> Span {
+        self.get(key).map_or(other, |node| node.span)
+    }
+    /// Where to point when all of it is meant: at its first key.
+    pub(crate) fn start(&self) -> Span {
+        self.entries.first().map(|entry| entry.key_span).unwrap_or_default()
+    }
+    /// The value of a key, to be changed; if it is not there, it comes at `span` as `new`.
+    pub(super) fn or_insert(&mut self, key: &str, span: Span, new: Value) -> &mut Node {
+        let place = self.entries.iter().position(|entry| entry.key == key).unwrap_or_else(|| {
+            let node = Node { span, value: new };
+            self.entries.push(Entry { key: key.to_string(), key_span: span, node });
+            self.entries.len() - 1
+        });
+        &mut self.entries[place].node
     }
     /// Whether a switch is on that is off by default.
     pub(crate) fn is_on(&self, key: &str) -> bool {

@@ -30,3 +30,6 @@ pub struct Moves;
 
 /// Registries are edited: at these hosts, and if a value is set, which one.
 pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
+
+/// Names are looked up, by whichever protocol.
+pub struct LooksUp;

@@ -49,8 +49,7 @@ type Slot = (usize, Option<usize>);
 
 /// A key or value.
 struct Place<'a> {
-    source: u32,
-    start: u32,
+    span: Span,
     thing: Option<usize>,
     text: Option<&'a str>,
     slot: Slot,
@@ -154,8 +153,8 @@ impl<'a> File<'a> {
                     }
                 }
                 _ => {
-                    let slot = file.shell(None);
-                    file.add(entry.key_span, None, None, slot, None);
+                    let (span, slot) = (entry.key_span, file.shell(None));
+                    file.places.push(Place { span, thing: None, text: None, slot, below: None });
                     file.walk(&entry.node, None, slot);
                 }
             }
@@ -163,7 +162,7 @@ impl<'a> File<'a> {
                 (from..file.things.len()).for_each(|thing| file.shake(thing));
             }
         }
-        file.places.sort_by_key(|place| (place.source, place.start));
+        file.places.sort_by_key(|place| (place.span.source, place.span.start));
         file
     }
 
@@ -186,16 +185,15 @@ impl<'a> File<'a> {
     /// Something with a name, and everything in it.
     fn named(&mut self, sort: Sort, entry: &'a Entry, inside: Option<usize>, slot: Option<Slot>) {
         let mut names = vec![entry.key.clone()];
-        for key in ["computer", "name", "address"] {
-            let text = entry.node.table().and_then(|table| table.get(key)).and_then(Node::text);
-            names.extend(text.map(str::to_string));
-        }
+        let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
+        names.extend(others.into_iter().flatten().map(str::to_string));
         let thing = self.thing(sort, names, &entry.node, inside);
         let slot = self.shell(slot);
         // What a table lacks is told at its name.
         let table = entry.node.table().map(|_| (self.tables.len(), None));
-        self.add(entry.key_span, Some(thing), Some(&entry.key), table.unwrap_or(slot), None);
-        self.walk(&entry.node, Some(thing), slot);
+        let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
+        self.places.push(Place { span, thing, text, slot: table.unwrap_or(slot), below: None });
+        self.walk(&entry.node, thing, slot);
     }
 
     /// A table of one key around something with a name: its neighbours do not concern it.
@@ -224,20 +222,8 @@ impl<'a> File<'a> {
         self.things.len() - 1
     }
 
-    fn add(
-        &mut self,
-        span: Span,
-        thing: Option<usize>,
-        text: Option<&'a str>,
-        slot: Slot,
-        below: Option<usize>,
-    ) {
-        let Span { source, start, .. } = span;
-        self.places.push(Place { source, start, thing, text, slot, below });
-    }
-
     fn walk(&mut self, node: &'a Node, thing: Option<usize>, slot: Slot) {
-        self.add(node.span, thing, node.text(), slot, None);
+        self.places.push(Place { span: node.span, thing, text: node.text(), slot, below: None });
         match &node.value {
             Value::Text(text) => self.tables[slot.0].0.push(text),
             Value::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
@@ -249,13 +235,8 @@ impl<'a> File<'a> {
                     let has_parts = thing.is_some_and(|thing| self.has_parts(thing, &entry.key));
                     let parts = entry.node.table().filter(|_| has_parts);
                     let below = entry.node.table().filter(|_| parts.is_none());
-                    self.add(
-                        entry.key_span,
-                        thing,
-                        Some(&entry.key),
-                        slot,
-                        below.map(|_| self.tables.len()),
-                    );
+                    let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
+                    self.places.push(Place { span: entry.key_span, thing, text, slot, below });
                     match parts {
                         Some(parts) => {
                             for entry in &parts.entries {
@@ -279,8 +260,9 @@ impl<'a> File<'a> {
     /// The key or value at which a mistake points, or in which it does.
     fn place(&self, span: Span) -> Option<usize> {
         let start = (span.source, span.start);
-        let after = self.places.partition_point(|place| (place.source, place.start) <= start);
-        after.checked_sub(1).filter(|&at| self.places[at].source == span.source)
+        let after =
+            self.places.partition_point(|place| (place.span.source, place.span.start) <= start);
+        after.checked_sub(1).filter(|&at| self.places[at].span.source == span.source)
     }
 
     fn follows(&self, mistake: &Mistake, place: usize) -> bool {
@@ -298,7 +280,7 @@ impl<'a> File<'a> {
             _ => {}
         }
         let around = || {
-            thing.is_some_and(|thing| self.is_shaken(thing))
+            self.outwards(*thing).any(|thing| self.things[thing].shaken)
                 || self.is_beside_a_mistake(self.places[place].slot)
         };
         let texts = |table: usize| self.tables[table].0.iter();
@@ -309,31 +291,19 @@ impl<'a> File<'a> {
 
     /// Whether another key of a table around this one has a mistake, or a table lacks one.
     fn is_beside_a_mistake(&self, slot: Slot) -> bool {
-        let mut at = Some(slot);
-        while let Some((table, key)) = at {
-            let mut faulty = self.faulty.range((table, None)..(table + 1, None));
-            if faulty.any(|(_, other)| *other != key) {
-                return true;
-            }
-            at = self.tables[table].1;
-        }
-        false
+        std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
+            self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
+        })
     }
 
-    fn is_shaken(&self, thing: usize) -> bool {
-        let Thing { shaken, inside, .. } = &self.things[thing];
-        *shaken || inside.is_some_and(|outer| self.is_shaken(outer))
+    /// A thing and those in which it is, from the inside out.
+    fn outwards(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(thing, |&thing| self.things[thing].inside)
     }
 
     /// Whether a text means something broken, other than the thing in which it stands.
     fn leans(&self, text: &str, own: Option<usize>) -> bool {
-        let is_around = |thing: usize| {
-            let mut at = own;
-            while let Some(outer) = at.filter(|outer| *outer != thing) {
-                at = self.things[outer].inside;
-            }
-            at.is_some()
-        };
+        let is_around = |thing: usize| self.outwards(own).any(|outer| outer == thing);
         let is_broken = |thing: &Thing<'_>| {
             let outer = thing.inside.filter(|&outer| !is_around(outer));
             thing.broken || outer.is_some_and(|outer| self.things[outer].broken)
@@ -344,16 +314,15 @@ impl<'a> File<'a> {
 
     /// Something has a mistake here, and nothing certain can be said of what stands on it.
     fn breaks(&mut self, place: usize) {
-        let mut at = self.places[place].thing;
-        while let Some(thing) = at {
-            if !std::mem::replace(&mut self.things[thing].broken, true) {
-                self.spread(thing);
-            }
-            at = self.things[thing].inside;
-        }
+        Vec::from_iter(self.outwards(self.places[place].thing))
+            .into_iter()
+            .for_each(|t| self.spread(t));
     }
 
     fn spread(&mut self, thing: usize) {
+        if std::mem::replace(&mut self.things[thing].broken, true) {
+            return;
+        }
         let root = &self.things[thing];
         let stands = |other: &Thing<'_>| {
             !other.shaken
@@ -366,11 +335,8 @@ impl<'a> File<'a> {
     }
 
     fn shake(&mut self, thing: usize) {
-        let own = &mut self.things[thing];
-        own.shaken = true;
-        if !std::mem::replace(&mut own.broken, true) {
-            self.spread(thing);
-        }
+        self.things[thing].shaken = true;
+        self.spread(thing);
     }
 }
 

@@ -115,6 +115,10 @@ pub struct Spec {
 /// A key, after the name of that behind which messages list it; without one it comes last.
 pub type Placed = (&'static str, &'static Key);
 
+/// Words of other tools that mean the same, in small letters and with underscores, and what they are here:
+/// the first of these keys, or words of a list, that can stand where the word does.
+pub type OtherWords = &'static [(&'static [&'static str], &'static [&'static str])];
+
 /// Keys that a protocol brings to a table of the language.
 pub struct Brought {
     /// The table, by what it is: `a host`.

@@ -2,24 +2,44 @@
 
 use crate::base::{Odds, SimDuration};
 
-/// A number between two others, each of them included; any if `None`.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct CountRange {
+/// Between two values, each of them included; open where there is `None`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Bounds<T> {
     /// Not below this.
-    pub at_least: Option<u64>,
+    pub at_least: Option<T>,
     /// Not above this.
-    pub at_most: Option<u64>,
+    pub at_most: Option<T>,
 }
 
-impl CountRange {
+/// Those of a number.
+pub type CountRange = Bounds<u64>;
+/// Those of a measure. Times are compared in its own unit.
+pub type Limit = Bounds<LimitValue>;
+
+impl<T: Copy> Bounds<T> {
     /// Whether it is within.
-    pub fn holds(&self, n: u64) -> bool {
+    pub fn holds(&self, n: T) -> bool
+    where
+        T: Ord,
+    {
         self.at_least.is_none_or(|low| n >= low) && self.at_most.is_none_or(|high| n <= high)
     }
 
-    /// Whether any number is.
+    /// Whether anything is.
     pub fn is_open(&self) -> bool {
-        *self == CountRange::default()
+        self.at_least.or(self.at_most).is_none()
+    }
+
+    /// Whether something that only grows keeps them (true), or has broken them, for good.
+    pub fn is_final(&self, holds: bool) -> bool {
+        if holds { self.at_most.is_none() } else { self.at_least.is_none() }
+    }
+
+    /// `at least 5s, at most 10s`.
+    pub fn in_words(&self, between: &str, value: impl Fn(T) -> String) -> String {
+        let low = self.at_least.map(|low| format!("at least {}", value(low)));
+        let high = self.at_most.map(|high| format!("at most {}", value(high)));
+        Vec::from_iter(low.into_iter().chain(high)).join(between)
     }
 }
 
@@ -48,15 +68,6 @@ pub enum Figure {
     /// The largest.
     #[default]
     Max,
-}
-
-/// A limit, or a pair of them. Times are compared in the measure's own unit.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Limit {
-    /// Not below this.
-    pub at_least: Option<LimitValue>,
-    /// Not above this.
-    pub at_most: Option<LimitValue>,
 }
 
 /// A value a measure is compared with.

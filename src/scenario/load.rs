@@ -2,17 +2,17 @@
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{self, Span, Table, Value};
+use super::document::{self, Span, Table};
 use super::followers::plan_of;
-use super::kb::check_kb;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
-use super::variants::{check_small, check_vary};
+use super::variants::{check_kb, check_small, check_vary};
 use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
 use crate::wire::CodePage;
 use std::cell::RefCell;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 /// Largest scenario, in bytes: it is a text a person writes.
@@ -53,13 +53,15 @@ fn checked(
         return Err(mistakes);
     }
     for (n, set) in overrides.iter().enumerate() {
-        apply_override(&mut root, n as u32 + 1, set, &mut mistakes);
+        apply_override(&mut root, n as u32 + 1, set)
+            .unwrap_or_else(|mistake| mistakes.add(mistake));
         pin(&mut root, set.split_once('=').map_or("", |(path, _)| path));
     }
     check_options(overrides, varied, &mut mistakes);
     for (n, vary) in varied.iter().enumerate() {
         let n = overrides.len() + n;
-        vary_override(&mut root, n as u32 + 1, vary, &mut mistakes);
+        vary_override(&mut root, n as u32 + 1, vary)
+            .unwrap_or_else(|mistake| mistakes.add(mistake));
     }
     // Before the first name is read. The program has one code page, and so has a scenario.
     code_page(&root, &mut mistakes).make_current();
@@ -77,10 +79,7 @@ fn checked(
 fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
     let Some(node) = root.get("code_page") else { return CodePage::DEFAULT };
     // What is no such number at all is told by the table of keys.
-    let number = match node.value {
-        Value::Integer(Some(number)) => u16::try_from(number).ok(),
-        _ => None,
-    };
+    let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
     let page = number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from);
     page.unwrap_or_else(|error| {
         mistakes.add(Mistake::new(node.span, error.to_string()));
@@ -93,33 +92,7 @@ fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
 /// # Errors
 /// All mistakes of the file; a file that cannot be read is a mistake too.
 pub fn load_file(path: &Path, overrides: &[String]) -> Result<Plan, Mistakes> {
-    let (name, text, folder) = read_scenario(path)?;
-    let files = Files::of(path, &folder);
-    let (plan, _) = checked(&name, &text, overrides, &[], &|file| files.read(file))?;
-    Ok(Plan { files: files.read.into_inner(), ..plan })
-}
-
-/// The files that a scenario is read from.
-struct Files<'a> {
-    folder: &'a Path,
-    read: RefCell<Vec<PathBuf>>,
-}
-
-impl<'a> Files<'a> {
-    fn of(scenario: &Path, folder: &'a Path) -> Files<'a> {
-        Files { folder, read: RefCell::new(vec![scenario.to_path_buf()]) }
-    }
-
-    /// Reads one that the scenario names.
-    fn read(&self, file: &str) -> Result<Vec<u8>, String> {
-        let path = self.folder.join(file);
-        let bytes = read_named(&path);
-        let mut read = self.read.borrow_mut();
-        if !read.contains(&path) {
-            read.push(path);
-        }
-        bytes
-    }
+    load_sweep(path, overrides, &[]).map(|sweep| sweep.plan)
 }
 
 /// A scenario with everything that a sweep of it tries.
@@ -147,9 +120,15 @@ pub fn load_sweep(
     varied: &[String],
 ) -> Result<SweepPlan, Mistakes> {
     let (name, text, folder) = read_scenario(path)?;
-    let files = Files::of(path, &folder);
-    let (plan, root) = checked(&name, &text, overrides, varied, &|file| files.read(file))?;
-    let plan = Plan { files: files.read.into_inner(), ..plan };
+    let files = RefCell::new(vec![path.to_path_buf()]);
+    let (plan, root) = checked(&name, &text, overrides, varied, &|file| {
+        let (path, mut files) = (folder.join(file), files.borrow_mut());
+        if !files.contains(&path) {
+            files.push(path.clone());
+        }
+        read_named(&path)
+    })?;
+    let plan = Plan { files: files.into_inner(), ..plan };
     let axes = axes(&root, &mut Mistakes::default());
     let combinations = combinations(&axes);
     Ok(SweepPlan { plan, combinations, name, text, base: base(&root), folder, axes })
@@ -204,6 +183,10 @@ fn read_text(path: &Path) -> Result<String, String> {
 
 /// A file that a scenario names. What it is encoded in is for its reader to find out.
 fn read_named(path: &Path) -> Result<Vec<u8>, String> {
+    // It is read once for each variant, and a pipe or a terminal would keep the loader waiting.
+    if path.exists() && !path.is_file() && !path.is_dir() {
+        return Err("it is a device or a pipe, not a file".to_string());
+    }
     let why = |why| format!("{why}; export only the keys that matter");
     read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
         Some(kind) if kind.eq_ignore_ascii_case("reg") && error.contains("more than") => why(error),
@@ -216,7 +199,12 @@ fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
     if meta.len() > bytes_max {
         return Err(format!("{} bytes, more than {bytes_max}", meta.len()));
     }
-    std::fs::read(path).map_err(|e| e.to_string())
+    // Devices and pipes tell no length, and a file may grow.
+    let (file, mut bytes) = (std::fs::File::open(path), Vec::new());
+    match file.and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes)) {
+        Ok(count) if count as u64 > bytes_max => Err(format!("no end after {bytes_max} bytes")),
+        read => read.map(|_| bytes).map_err(|e| e.to_string()),
+    }
 }
 
 /// The comment a file opens with, which tells its story.

@@ -17,7 +17,6 @@ mod fault;
 mod followers;
 pub(crate) mod grammar;
 mod installed;
-mod kb;
 pub(crate) mod language;
 mod limits;
 mod load;
@@ -43,20 +42,18 @@ mod word;
 mod workload;
 mod world_plan;
 
-pub(crate) use condition::{
-    Condition, Each, How, Measured, Stretch, Tally, View, grows_within, odd_one, times_within,
-};
+pub(crate) use condition::{Condition, Each, How, Measured, Stretch, Tally, View, odd_one};
 pub use diagnose::{Mistake, Mistakes, closing_line, nearest};
 pub use document::Span;
 pub use entry::EntryRef;
 pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub(crate) use explain::{Words, amounts, changes, data_of, host_row, value_name};
 pub use explain::{explain, hosts_by_name, hosts_in_words};
-pub(crate) use facts::{Boots, Edits, Moves};
+pub(crate) use facts::{Boots, Edits, LooksUp, Moves};
 pub(crate) use fault::{Fault, off_already};
 pub use fault::{FaultPlan, FaultSchedule};
 pub use installed::{Installed, InstalledPlan};
-pub use limits::{Amount, CountRange, Figure, Limit, LimitValue};
+pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{SweepPlan, load, load_file, load_sweep};
 pub(crate) use lower::{Build, in_capitals};
 pub(crate) use occurrence::{Occurrence, Undo};
@@ -68,24 +65,22 @@ pub use schema::schema;
 pub(crate) use setup::{Explained, IdleService, IfOwn, Pass, RawWorld, Row, Setup, Sort};
 pub use step::StepPlan;
 pub(crate) use step::{Gone, Step};
-pub(crate) use types::index_type;
 pub use world_plan::{
-    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, InterfacePlan, LinkPlan, Part, Parts,
-    RouterPlan, SubnetPlan, WorldPlan,
+    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Part, Parts, RouterPlan,
+    SubnetPlan, WorldPlan,
 };
 
 pub(crate) use stage::{Lasting, Places, Stage, away};
 pub use target::{Choose, HostTarget, Whoever};
 pub(crate) use target::{JUDGED_NODES, NODES};
 pub use types::{
-    BundlePlan, BundleRef, Changed, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, LinkRef,
-    RouterRef, StepRef, SubnetRef, VaryPlan, VaryValue, WorkloadRef,
+    BundlePlan, BundleRef, Changed, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, StepRef,
+    VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
 pub(crate) use witness::{Audience, Ended, Witness};
-pub(crate) use word::word;
 pub use word::{Of, Word};
-pub(crate) use word::{Protocol, Ruling, Watching};
+pub(crate) use word::{Protocol, Ruling, Watching, table_word, word};
 pub(crate) use workload::{Next, Probe, Source, Workload};
 pub use workload::{ProbePlan, WorkloadPlan};
 

@@ -3,43 +3,27 @@
 //! They change the document before anything is checked, so a mistake in an override is reported like one in
 //! the file, pointing at the override.
 
-use super::diagnose::{Mistake, Mistakes};
+use super::diagnose::Mistake;
 use super::document::{Table, override_value, span_of};
-use super::paths::{set, split_path};
+use super::paths::{set, sides, split_path};
 use super::vary::{apply_vary, choose};
 
 /// Applies `path=value`, the n-th override (from 1).
-pub fn apply_override(root: &mut Table, n: u32, text: &str, mistakes: &mut Mistakes) {
-    let Some((path, value)) = text.split_once('=') else {
-        let span = span_of(n, 0..text.len());
-        mistakes.add(
-            Mistake::new(span, "an override needs a path and a value".to_string())
-                .hint("write path=value, such as link.wan.loss=1/100"),
-        );
-        return;
-    };
-    if let Some(chosen) = choose(root, path, value, span_of(n, 0..text.len())) {
-        if let Err(mistake) = chosen {
-            mistakes.add(mistake);
-        }
-        return;
-    }
+pub fn apply_override(root: &mut Table, n: u32, text: &str) -> Result<(), Mistake> {
+    let whole = span_of(n, 0..text.len());
+    let (path, value) = sides(text, whole)?;
     let node = override_value(n, path.len() + 1, value);
-    let segments = split_path(n, path);
-    if let Err(mistake) = set(root, &segments, node) {
-        mistakes.add(mistake);
-    }
+    choose(root, path, value, whole).unwrap_or_else(|| set(root, &split_path(n, path), node))
 }
 
 /// Applies `path=v1,v2` of `--vary`, the n-th override: what the sweep tries instead of what the file says.
-pub fn vary_override(root: &mut Table, n: u32, text: &str, mistakes: &mut Mistakes) {
+pub fn vary_override(root: &mut Table, n: u32, text: &str) -> Result<(), Mistake> {
     let whole = span_of(n, 0..text.len());
     let parts =
         text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
     let Some((path, values)) = parts else {
         let mistake = Mistake::new(whole, "what varies needs a path and values");
-        mistakes.add(mistake.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
-        return;
+        return Err(mistake.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
     };
     let mut nodes = Vec::new();
     for range in split_values(values) {
@@ -47,14 +31,11 @@ pub fn vary_override(root: &mut Table, n: u32, text: &str, mistakes: &mut Mistak
         let value = &values[range];
         if value.trim().is_empty() {
             let mistake = Mistake::new(span_of(n, offset..offset + value.len()), "an empty value");
-            mistakes.add(mistake.hint("a comma stands between two values"));
-            return;
+            return Err(mistake.hint("a comma stands between two values"));
         }
         nodes.push(override_value(n, offset, value));
     }
-    if let Err(mistake) = apply_vary(root, path, span_of(n, 0..path.len()), nodes) {
-        mistakes.add(mistake);
-    }
+    apply_vary(root, path, span_of(n, 0..path.len()), nodes)
 }
 
 /// Where the values of a list are, parted at commas outside quotes and brackets.

@@ -6,6 +6,7 @@
 
 use super::document::{Entry, Node, Table, Value, write_value};
 use super::grammar::{Key, Kind, key};
+use super::limits::{Figure, LimitValue};
 use super::types::Changed;
 use super::values;
 use crate::base::SimDuration;
@@ -103,6 +104,13 @@ impl Setting for Option<SimDuration> {
     }
 }
 
+impl Setting for LimitValue {
+    const WRITTEN: Written = Written::Only(Kind::Limit);
+    fn read(node: &Node) -> Option<LimitValue> {
+        node.text().map_or_else(|| u64::read(node).map(Self::Count), |t| values::limit(t).ok())
+    }
+}
+
 /// Whole numbers, and sizes where they have room for them.
 macro_rules! numbers {
     ($($type:ty)*) => { $(
@@ -159,6 +167,8 @@ macro_rules! words {
     };
 }
 pub(crate) use words;
+
+words! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
 
 /// The list of a profile's parameters.
 ///

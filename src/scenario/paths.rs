@@ -1,21 +1,17 @@
 //! Paths into a document, `link.wan.delay`: what stands there is set, or taken out.
 
-use super::diagnose::{Mistake, nearest};
-use super::document::{Entry, Node, Span, Table, Value, override_value, span_of};
+use super::diagnose::Mistake;
+use super::document::{Node, Span, Table, Value, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 
-/// Applies `path=value` from inside the file; everything about it is reported at `span`.
-pub fn with_override(root: &mut Table, text: &str, span: Span) -> Result<(), Mistake> {
-    let Some((path, value)) = text.split_once('=') else {
-        let mistake = Mistake::new(span, "an override needs a path and a value");
-        return Err(mistake.hint("write path=value, such as link.wan.loss=1/100"));
-    };
-    let node = Node { span, ..override_value(0, 0, value) };
-    let mut changed = root.clone();
-    put(&mut changed, path, span, node)?;
-    *root = changed;
-    Ok(())
+/// A part of a path, and where it stands.
+type Segment = (String, Span);
+
+/// The two sides of `path=value`, which stands at `span`.
+pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
+    let mistake = Mistake::new(span, "an override needs a path and a value");
+    text.split_once('=').ok_or(mistake.hint("write path=value, such as link.wan.loss=1/100"))
 }
 
 /// Sets the value at a path; `span` is where the path stands.
@@ -33,14 +29,7 @@ pub fn put(root: &mut Table, path: &str, span: Span, node: Node) -> Result<(), M
 /// There is nothing at that path.
 pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Mistake> {
     let segments = path_at(path, span);
-    let Some((last, above)) = segments.split_last() else { return Ok(()) };
-    let whole = Node { span, value: Value::Table(std::mem::take(root)) };
-    let mut top = whole;
-    let outcome = take_below(&mut top, above, last);
-    if let Value::Table(table) = top.value {
-        *root = table;
-    }
-    outcome
+    take_from(root, &segments)
 }
 
 /// Closes the gaps that [`take`] left in lists.
@@ -61,51 +50,56 @@ pub fn sweep_out(root: &mut Table) {
 /// What stands where an entry of a list was taken out.
 const GAP: &str = "a gap";
 
-fn take_below(
-    node: &mut Node,
-    above: &[(String, Span)],
-    last: &(String, Span),
-) -> Result<(), Mistake> {
-    let (key, span) = above.first().unwrap_or(last);
-    match &mut node.value {
-        Value::Table(table) => {
-            let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
-                let known: Vec<&str> = table.entries.iter().map(|e| e.key.as_str()).collect();
-                let mistake = Mistake::new(*span, format!("there is no `{key}` to remove"));
-                let mistake = mistake.suggest(nearest(key, known.iter().copied()));
-                return Err(mistake.note(format!("there is: {}", known.join(", "))));
-            };
-            match above.split_first() {
-                Some((_, above)) => take_below(&mut table.entries[i].node, above, last),
-                None => {
-                    table.entries.remove(i);
-                    Ok(())
-                }
-            }
-        }
-        Value::List(items) => {
+fn take_from(table: &mut Table, path: &[Segment]) -> Result<(), Mistake> {
+    let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
+    let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
+        return Err(not_in(
+            table,
+            key,
+            Mistake::new(*span, format!("there is no `{key}` to remove")),
+        ));
+    };
+    if rest.is_empty() {
+        table.entries.remove(i);
+        return Ok(());
+    }
+    match through_lists(&mut table.entries[i].node, rest)? {
+        (item, []) => item.value = Value::Other(GAP),
+        (node, rest) => take_from(table_above(node, &rest[0])?, rest)?,
+    }
+    Ok(())
+}
+
+/// Follows a path as long as it leads through lists: where it has come to, and what is left of it.
+fn through_lists<'n, 'p>(
+    node: &'n mut Node,
+    path: &'p [Segment],
+) -> Result<(&'n mut Node, &'p [Segment]), Mistake> {
+    match (node, path) {
+        (Node { value: Value::List(items), .. }, [(key, span), rest @ ..]) => {
             let i = entry_of(items, key, *span)?;
-            match above.split_first() {
-                Some((_, above)) => take_below(&mut items[i], above, last),
-                None => {
-                    items[i].value = Value::Other(GAP);
-                    Ok(())
-                }
-            }
+            through_lists(&mut items[i], rest)
         }
-        _ => {
-            let what = node.type_name();
-            Err(Mistake::new(*span, format!("`{key}` lies below {what}, not below a table")))
-        }
+        end => Ok(end),
     }
 }
 
-fn path_at(path: &str, span: Span) -> Vec<(String, Span)> {
+fn table_above<'n>(node: &'n mut Node, (key, span): &Segment) -> Result<&'n mut Table, Mistake> {
+    let message = format!("`{key}` lies below {}, not below a table", node.type_name());
+    let Value::Table(table) = &mut node.value else { return Err(Mistake::new(*span, message)) };
+    Ok(table)
+}
+
+fn not_in(table: &Table, key: &str, mistake: Mistake) -> Mistake {
+    mistake.among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
+}
+
+fn path_at(path: &str, span: Span) -> Vec<Segment> {
     split_path(0, path).into_iter().map(|(s, _)| (s, span)).collect()
 }
 
 /// Splits `host."desk-{1..9}".on` at its dots outside quotes.
-pub fn split_path(n: u32, path: &str) -> Vec<(String, Span)> {
+pub fn split_path(n: u32, path: &str) -> Vec<Segment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
     for (i, c) in path.char_indices() {
@@ -126,99 +120,51 @@ pub fn split_path(n: u32, path: &str) -> Vec<(String, Span)> {
 const LABELLED: [&str; 2] = ["fault", "step"];
 
 /// Adds a whole entry under a label that no entry of its list has; `node` comes back if it is none.
-fn add_labelled(root: &mut Table, path: &[(String, Span)], mut node: Node) -> Result<(), Node> {
+fn add_labelled(root: &mut Table, path: &[Segment], mut node: Node) -> Result<(), Node> {
     let [(list, list_span), (label, span)] = path else { return Err(node) };
     let Value::Table(entry) = &mut node.value else { return Err(node) };
     if !LABELLED.contains(&list.as_str()) || label.parse::<usize>().is_ok() {
         return Err(node);
     }
-    let place = root.entries.iter().position(|e| e.key == *list).unwrap_or_else(|| {
-        let node = Node { span: *list_span, value: Value::List(Vec::new()) };
-        root.entries.push(Entry { key: list.clone(), key_span: *list_span, node });
-        root.entries.len() - 1
-    });
-    let Value::List(items) = &mut root.entries[place].node.value else { return Err(node) };
+    let list = root.or_insert(list, *list_span, Value::List(Vec::new()));
+    let Value::List(items) = &mut list.value else { return Err(node) };
     if entry_of(items, label, *span).is_ok() {
         return Err(node);
     }
-    if entry.get("label").is_none() {
-        let node = Node { span: *span, value: Value::Text(label.clone()) };
-        entry.entries.push(Entry { key: "label".to_string(), key_span: *span, node });
-    }
+    entry.or_insert("label", *span, Value::Text(label.clone()));
     items.push(node);
     Ok(())
 }
 
 /// Sets the value at a path whose parts are known with their places.
-pub fn set(root: &mut Table, path: &[(String, Span)], node: Node) -> Result<(), Mistake> {
-    let node = match add_labelled(root, path, node) {
-        Ok(()) => return Ok(()),
-        Err(node) => node,
-    };
+pub fn set(root: &mut Table, path: &[Segment], node: Node) -> Result<(), Mistake> {
+    let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     // Entries that the file names must exist.
     let top = path.first().and_then(|(key, _)| SCENARIO.find(key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
-    set_in_table(root, path, node, if named { 2 } else { 1 })
+    set_in(root, path, node, if named { 2 } else { 1 })
 }
 
 /// `strict` counts the leading segments that must exist already, if something follows them.
-fn set_in_table(
-    table: &mut Table,
-    path: &[(String, Span)],
-    node: Node,
-    strict: usize,
-) -> Result<(), Mistake> {
+fn set_in(table: &mut Table, path: &[Segment], node: Node, strict: usize) -> Result<(), Mistake> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
-    let position = table.entries.iter().position(|e| &e.key == key);
     // The first of its kind: `host.new` may come where there was no host.
     let first = strict == 2 && rest.len() == 1;
-    if position.is_none() && (strict > 0 && !rest.is_empty()) && !first {
-        let known: Vec<&str> = table.entries.iter().map(|e| e.key.as_str()).collect();
+    if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
         let mistake = Mistake::new(*span, format!("the scenario has no `{key}` to change"));
-        let mistake = mistake.suggest(nearest(key, known.iter().copied()));
-        return Err(mistake.note(format!("there is: {}", known.join(", "))));
+        return Err(not_in(table, key, mistake));
     }
-    if rest.is_empty() {
-        match position {
-            Some(i) => table.entries[i].node = node,
-            None => table.entries.push(Entry { key: key.clone(), key_span: *span, node }),
-        }
+    let (target, left) =
+        through_lists(table.or_insert(key, *span, Value::Table(Table::default())), rest)?;
+    let Some(next) = left.first() else {
+        *target = node;
         return Ok(());
-    }
-    let i = position.unwrap_or_else(|| {
-        let node = Node { span: *span, value: Value::Table(Table::default()) };
-        table.entries.push(Entry { key: key.clone(), key_span: *span, node });
-        table.entries.len() - 1
-    });
-    set_in_node(&mut table.entries[i].node, rest, node, strict.saturating_sub(1))
-}
-
-fn set_in_node(
-    target: &mut Node,
-    path: &[(String, Span)],
-    node: Node,
-    strict: usize,
-) -> Result<(), Mistake> {
-    let (key, span) = &path[0];
+    };
     if let Value::Switch(true) = target.value {
         // `wins = true` is a WINS server with nothing said about it, and something is said now.
         target.value = Value::Table(Table::default());
     }
-    match &mut target.value {
-        Value::Table(table) => set_in_table(table, path, node, strict),
-        Value::List(items) => {
-            let i = entry_of(items, key, *span)?;
-            if path.len() == 1 {
-                items[i] = node;
-                return Ok(());
-            }
-            set_in_node(&mut items[i], &path[1..], node, 0)
-        }
-        _ => {
-            let what = target.type_name();
-            Err(Mistake::new(*span, format!("`{key}` lies below {what}, not below a table")))
-        }
-    }
+    set_in(table_above(target, next)?, left, node, strict.saturating_sub(path.len() - left.len()))
 }
 
 /// Which entry of a list a path means: its number from 1, or its label.

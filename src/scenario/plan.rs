@@ -5,6 +5,7 @@
 //! file, so the same file gives the same plan.
 
 use super::expectation::ExpectPlan;
+use super::facts::LooksUp;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
 use super::step::StepPlan;
@@ -65,6 +66,11 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Whether anybody looks a name up.
+    pub fn has_lookups(&self) -> bool {
+        self.facts::<LooksUp>().next().is_some()
+    }
+
     /// What workloads, steps and probes tell of one type, in this order, each with the time of its step.
     pub fn facts<T: Any>(&self) -> impl Iterator<Item = (SimTime, &T)> {
         let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.what.facts));

@@ -8,7 +8,7 @@ use super::world_plan::WorldPlan;
 use crate::base::{ActorId, Scheduler, SimTime, Stream, Streams};
 use crate::net::Carrier;
 use crate::sim::kernel::Kernel;
-use crate::sim::{BootTime, Death, Life, World, kind};
+use crate::sim::{Death, Life, World, kind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a fault holds of a host that it keeps down: see [`Stage::hold`].
@@ -116,8 +116,7 @@ impl Stage<'_> {
             self.world.kill(id, Death::PowerCut, self.sched);
         }
         let range = self.plan.group_of(host).boot_takes;
-        let range = BootTime { low: range.low, high: range.high };
-        let takes = self.world.boot_time(&self.plan.hosts[host.index()].name, id, range);
+        let takes = self.world.boot_time(self.plan.name_of(host), id, range);
         self.world.boot(id, takes, self.sched);
     }
 

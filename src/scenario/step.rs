@@ -61,9 +61,19 @@ impl Step {
         Step { says, by, facts, act: Box::new(act), takes_away: None }
     }
 
-    /// These hosts do it themselves.
-    pub fn by(self, hosts: &[HostRef]) -> Step {
-        Step { by: hosts.to_vec(), ..self }
+    /// This is done at each of these hosts; where `why_not` says why nothing comes of it, that is remarked.
+    pub fn at_each(
+        hosts: &[HostRef],
+        says: String,
+        why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
+        act: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
+    ) -> Step {
+        let all = hosts.to_vec();
+        let step = Step::new(says, move |stage| {
+            stage.remark_idle(&all, &why_not);
+            all.iter().for_each(|&host| act(host, stage));
+        });
+        Step { by: hosts.to_vec(), ..step }
     }
 
     /// It tells this of itself.

@@ -2,38 +2,10 @@
 //!
 //! Nothing here knows another part of the scenario language, so that any part may use it.
 
-use crate::base::SimDuration;
-use crate::net::{LinkId, RouterId, SubnetId};
+pub use crate::base::DurationRange;
+use crate::base::index_type;
 use crate::sim::HostId;
 
-macro_rules! index_type {
-    ($(#[$doc:meta])* $name:ident) => {
-        $(#[$doc])*
-        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-        pub struct $name(pub u32);
-
-        impl $name {
-            /// The index as a `usize`, for slices.
-            pub const fn index(self) -> usize {
-                self.0 as usize
-            }
-        }
-    };
-}
-pub(crate) use index_type;
-
-index_type!(
-    /// An index into [`super::WorldPlan::subnets`].
-    SubnetRef
-);
-index_type!(
-    /// An index into [`super::WorldPlan::routers`].
-    RouterRef
-);
-index_type!(
-    /// An index into [`super::WorldPlan::links`].
-    LinkRef
-);
 index_type!(
     /// An index into [`super::WorldPlan::hosts`].
     HostRef
@@ -69,26 +41,6 @@ pub struct Span {
     pub start: u32,
     /// One past the last byte.
     pub end: u32,
-}
-
-/// A duration drawn anew each time, from `low` to `high`, both included; equal for a fixed one.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct DurationRange {
-    /// The shortest.
-    pub low: SimDuration,
-    /// The longest.
-    pub high: SimDuration,
-}
-
-impl DurationRange {
-    /// A fixed duration.
-    pub const fn fixed(d: SimDuration) -> DurationRange {
-        DurationRange { low: d, high: d }
-    }
-    /// The shortest and the longest.
-    pub const fn ends(self) -> (SimDuration, SimDuration) {
-        (self.low, self.high)
-    }
 }
 
 /// A parameter of a profile that the file sets to another value than the version has.
@@ -160,26 +112,5 @@ impl HostRef {
     /// The host in the world.
     pub const fn id(self) -> HostId {
         HostId(self.0)
-    }
-}
-
-impl SubnetRef {
-    /// The subnet in the world, which has them in the order of the plan.
-    pub const fn id(self) -> SubnetId {
-        SubnetId(self.0)
-    }
-}
-
-impl RouterRef {
-    /// The router in the world.
-    pub const fn id(self) -> RouterId {
-        RouterId(self.0)
-    }
-}
-
-impl LinkRef {
-    /// The link in the world.
-    pub const fn id(self) -> LinkId {
-        LinkId(self.0)
     }
 }

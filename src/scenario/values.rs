@@ -5,6 +5,7 @@
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
 use crate::base::{Odds, SimDuration, SimTime};
+use crate::net::Prefix;
 use std::net::Ipv4Addr;
 
 /// Whether a text is the number of an article, Q and five or six digits, or a section of the specification
@@ -35,34 +36,15 @@ fn unfit<T>(why: impl Into<String>) -> Parsed<T> {
 
 /// The longest duration a scenario may name: 100 years, far below the end of `SimTime`.
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
-/// The units of durations.
-const UNITS: [(&str, u64); 7] = [
-    ("d", 86_400_000_000_000),
-    ("h", 3_600_000_000_000),
-    ("min", 60_000_000_000),
-    ("s", 1_000_000_000),
-    ("ms", 1_000_000),
-    ("us", 1_000),
-    ("ns", 1),
-];
-/// What people write for them.
-const MISNOMERS: [(&str, &str); 16] = [
-    ("m", "min"),
-    ("mins", "min"),
-    ("minute", "min"),
-    ("minutes", "min"),
-    ("sec", "s"),
-    ("secs", "s"),
-    ("second", "s"),
-    ("seconds", "s"),
-    ("hr", "h"),
-    ("hrs", "h"),
-    ("hour", "h"),
-    ("hours", "h"),
-    ("day", "d"),
-    ("days", "d"),
-    ("msec", "ms"),
-    ("usec", "us"),
+/// The units of durations, and what people write for them.
+const UNITS: [(&str, u64, &[&str]); 7] = [
+    ("d", 86_400_000_000_000, &["day", "days"]),
+    ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
+    ("min", 60_000_000_000, &["m", "mins", "minute", "minutes"]),
+    ("s", 1_000_000_000, &["sec", "secs", "second", "seconds"]),
+    ("ms", 1_000_000, &["msec"]),
+    ("us", 1_000, &["usec"]),
+    ("ns", 1, &[]),
 ];
 
 /// A decimal number as a mantissa and a power of ten to divide by. At most nine decimals.
@@ -111,9 +93,10 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
             let meant = (mantissa > 0).then(|| format!("{number}s"));
             return Err(Unfit { why: format!("`{part}` has no unit"), meant });
         }
-        let Some(&(_, size)) = UNITS.iter().find(|(name, _)| *name == unit) else {
+        let Some(&(_, size, _)) = UNITS.iter().find(|(name, ..)| *name == unit) else {
             let lower = unit.to_lowercase();
-            let right = MISNOMERS.iter().find(|(wrong, _)| *wrong == lower).map(|(_, right)| right);
+            let right =
+                UNITS.iter().find(|(.., wrong)| wrong.contains(&&*lower)).map(|unit| unit.0);
             let wrong = if part.ends_with(unit) { part } else { text };
             let meant = right.map(|right| text.replace(wrong, &format!("{number}{right}")));
             return Err(Unfit { why: format!("`{unit}` is no unit of time"), meant });
@@ -140,9 +123,7 @@ pub fn interval(text: &str) -> Parsed<SimDuration> {
 
 /// `20ms..40ms`, or one duration.
 pub fn range(text: &str) -> Parsed<DurationRange> {
-    let Some((low, high)) = text.split_once("..") else {
-        return Ok(DurationRange::fixed(duration(text)?));
-    };
+    let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (duration(low)?, duration(high)?);
     if low > high {
         let meant = Some(format!("{}..{}", high.exactly(), low.exactly()));
@@ -153,33 +134,29 @@ pub fn range(text: &str) -> Parsed<DurationRange> {
 
 /// `+2h`, `-30min`: nanoseconds.
 pub fn signed(text: &str) -> Parsed<i64> {
-    let (negative, rest) = match text.trim().as_bytes().first() {
-        Some(b'-') => (true, &text.trim()[1..]),
-        Some(b'+') => (false, &text.trim()[1..]),
-        _ => (false, text),
-    };
+    let (sign, rest) = sign(text.trim());
     let ns = duration(rest)?.0 as i64; // at most 100 years, well within an i64
-    Ok(if negative { -ns } else { ns })
+    Ok(sign * ns)
+}
+
+fn sign(text: &str) -> (i64, &str) {
+    text.strip_prefix('-').map_or((1, text.strip_prefix('+').unwrap_or(text)), |rest| (-1, rest))
 }
 
 /// `-2s..+2s`, or one signed duration.
 pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, signed)
+    pair(text, "the range runs backwards", signed)
 }
 
 /// `+50ppm`, `-20ppm..20ppm`: parts per billion.
 pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, |text| {
+    pair(text, "the range runs backwards", |text| {
         let text = text.trim();
         let Some(number) = text.strip_suffix("ppm") else { return unfit("the unit is `ppm`") };
-        let (negative, digits) = match number.strip_prefix('-') {
-            Some(digits) => (true, digits),
-            None => (false, number.strip_prefix('+').unwrap_or(number)),
-        };
+        let (sign, digits) = sign(number);
         match decimal(digits.trim()) {
             Some((mantissa, scale)) if mantissa / scale <= 100_000 => {
-                let ppb = (mantissa * 1000 / scale) as i64;
-                Ok(if negative { -ppb } else { ppb })
+                Ok(sign * (mantissa * 1000 / scale) as i64)
             }
             Some(_) => unfit("a clock is off by 100000ppm at most"),
             None => unfit(format!("`{digits}` is no number")),
@@ -187,13 +164,11 @@ pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     })
 }
 
-fn pair(text: &str, one: impl Fn(&str) -> Parsed<i64>) -> Parsed<(i64, i64)> {
-    let Some((low, high)) = text.split_once("..") else {
-        let value = one(text)?;
-        return Ok((value, value));
-    };
+/// `low..high`, or one value for both; `backwards` is what is said if they are the wrong way round.
+fn pair<T: Ord>(text: &str, backwards: &str, one: impl Fn(&str) -> Parsed<T>) -> Parsed<(T, T)> {
+    let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (one(low)?, one(high)?);
-    if low > high { unfit("the range runs backwards") } else { Ok((low, high)) }
+    if low > high { unfit(backwards) } else { Ok((low, high)) }
 }
 
 /// `09:00`, `09:00:30`, `2d 09:00`, or a duration from the start of the run.
@@ -215,12 +190,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
 
 /// `09:00..10:00`, or one time.
 pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
-    let Some((low, high)) = text.split_once("..") else {
-        let at = time(text)?;
-        return Ok((at, at));
-    };
-    let (low, high) = (time(low)?, time(high)?);
-    if low > high { unfit("it ends before it starts") } else { Ok((low, high)) }
+    pair(text, "it ends before it starts", time)
 }
 
 /// `02:00` or `02:00:30`.
@@ -302,28 +272,26 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
     }
 }
 
+/// The units of bandwidth, the largest first, and what people write for them.
+pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
+    ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
+    ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
+    ("kbit/s", 1_000, &["k", "kbit", "kbps", "kb/s", "kbit/s"]),
+    ("bit/s", 1, &["bps", "bit"]),
+];
+
+/// The units of sizes, the largest first.
+pub const SIZES: [(&str, u64); 4] = [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
+
 /// `64kbit/s`.
 pub fn bandwidth(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let scale: u128 = match unit {
-        "bit/s" => 1,
-        "kbit/s" => 1_000,
-        "Mbit/s" => 1_000_000,
-        "Gbit/s" => 1_000_000_000,
-        _ => {
-            let lower = unit.to_lowercase();
-            let right = match lower.as_str() {
-                "k" | "kbit" | "kbps" | "kb/s" | "kbit/s" => Some("kbit/s"),
-                "m" | "mbit" | "mbps" | "mb/s" | "mbit/s" => Some("Mbit/s"),
-                "g" | "gbit" | "gbps" | "gb/s" | "gbit/s" => Some("Gbit/s"),
-                "bps" | "bit" => Some("bit/s"),
-                _ => None,
-            };
-            let meant = right.map(|right| format!("{number}{right}"));
-            return Err(Unfit { why: format!("`{unit}` is no unit of bandwidth"), meant });
-        }
+    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(name, ..)| *name == unit) else {
+        let right = BANDWIDTHS.iter().find(|(.., wrong)| wrong.contains(&&*unit.to_lowercase()));
+        let meant = right.map(|(right, ..)| format!("{number}{right}"));
+        return Err(Unfit { why: format!("`{unit}` is no unit of bandwidth"), meant });
     };
-    match decimal(number).map(|(m, s)| m * scale / s) {
+    match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(0) => unfit("a line must carry something"),
         Some(bits) if bits <= 1_000_000_000_000 => Ok(bits as u64),
         Some(_) => unfit("faster than 1000 Gbit/s"),
@@ -334,21 +302,13 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
 /// `64KB`, `2GB`: bytes.
 pub fn size(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let shift = match unit {
-        "B" => 0,
-        "KB" => 10,
-        "MB" => 20,
-        "GB" => 30,
-        _ => {
-            let upper = unit.to_uppercase();
-            let right = ["B", "KB", "MB", "GB"]
-                .into_iter()
-                .find(|u| *u == upper || u.trim_end_matches('B') == upper && !upper.is_empty());
-            let meant = right.map(|right| format!("{number}{right}"));
-            return Err(Unfit { why: format!("`{unit}` is no unit of size"), meant });
-        }
+    let Some(&(_, scale)) = SIZES.iter().find(|(name, _)| *name == unit) else {
+        let upper = unit.to_uppercase();
+        let right = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper);
+        let meant = right.map(|(right, _)| format!("{number}{right}"));
+        return Err(Unfit { why: format!("`{unit}` is no unit of size"), meant });
     };
-    match decimal(number).map(|(m, s)| (m << shift) / s) {
+    match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(bytes) if bytes <= 1 << 50 => Ok(bytes as u64),
         Some(_) => unfit("larger than any disk"),
         None => unfit(format!("`{number}` is no number")),
@@ -357,14 +317,11 @@ pub fn size(text: &str) -> Parsed<u64> {
 
 /// `10.1.0.7`.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
-    match text.trim().parse::<Ipv4Addr>() {
-        Ok(address) => Ok(address),
-        Err(_) => unfit(format!("`{text}` is no IPv4 address")),
-    }
+    text.trim().parse().or_else(|_| unfit(format!("`{text}` is no IPv4 address")))
 }
 
 /// `10.1.0.0/24`: network address and prefix length.
-pub fn cidr(text: &str) -> Parsed<(Ipv4Addr, u8)> {
+pub fn cidr(text: &str) -> Parsed<Prefix> {
     let Some((network, prefix)) = text.trim().split_once('/') else {
         return Err(Unfit {
             why: "the length of the network prefix is missing".to_string(),
@@ -372,17 +329,13 @@ pub fn cidr(text: &str) -> Parsed<(Ipv4Addr, u8)> {
         });
     };
     let network = address(network)?;
-    let prefix = match prefix.parse::<u8>() {
-        Ok(n @ 8..=30) => n,
-        _ => return unfit("the prefix is a number from 8 to 30"),
-    };
-    let mask = u32::MAX << (32 - u32::from(prefix));
-    let base = Ipv4Addr::from_bits(network.to_bits() & mask);
-    if base != network {
-        let meant = Some(format!("{base}/{prefix}"));
+    let prefix = prefix.parse().ok().and_then(|bits| Prefix::new(network, bits));
+    let Some(prefix) = prefix else { return unfit("the prefix is a number from 8 to 30") };
+    if prefix.network() != network {
+        let meant = Some(prefix.to_string());
         return Err(Unfit { why: "bits are set beyond the prefix".to_string(), meant });
     }
-    Ok((network, prefix))
+    Ok(prefix)
 }
 
 /// `1998-03-02` or `1998-03-02 08:00`: seconds since 1970 (UTC).

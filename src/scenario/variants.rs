@@ -1,13 +1,14 @@
 //! Whether a scenario is as sound in each of its variants as in the file: every value and alternative of
-//! `vary`, every combination of them, and the small size.
+//! `vary`, every combination of them, the small size, and both sides of a reproduced failure.
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{Span, Table};
+use super::document::{Node, Span, Table, override_value};
 use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
-use super::vary::{Axis, apply, axes, base, combinations, combined, small};
+use super::paths::{put, sides};
+use super::vary::{Variant, apply, axes, base, combinations, combined, small};
 
 /// A sweep is refused beyond this many values of one file: each of them is checked as a scenario.
 const VALUES_MAX: usize = 1000;
@@ -21,11 +22,13 @@ pub fn check_vary(root: &Table, start: Span, out: &mut Mistakes, read_file: &Rea
         return;
     }
     let base = base(root);
-    let mut check = Check { start, known: out.emptied(), read_file };
-    let of_the_file = check.mistakes(&base);
-    check.known = of_the_file;
+    let check = Check::of(&base, start, out, read_file);
     let before = out.len();
-    check_each(&axes, &base, &check, out);
+    let mut all = axes.iter().flat_map(|axis| &axis.variants);
+    all.by_ref().take(VALUES_MAX).for_each(|variant| check.variant(&base, variant, out));
+    if let Some(beyond) = all.next() {
+        out.add(Mistake::new(beyond.span, format!("a sweep takes {VALUES_MAX} values at most")));
+    }
     if out.len() > before || axes.len() < 2 {
         return;
     }
@@ -34,7 +37,7 @@ pub fn check_vary(root: &Table, start: Span, out: &mut Mistakes, read_file: &Rea
         let span = root.entries.iter().find(|e| e.key == "vary").map_or(start, |e| e.key_span);
         let message =
             format!("these values have {count} combinations, and a sweep takes {COMBINATIONS_MAX}");
-        out.add(Mistake::new(span, message).hint("vary fewer at once"));
+        out.refuse(span, message, "vary fewer at once");
         return;
     }
     for choice in combinations(&axes) {
@@ -58,14 +61,33 @@ pub fn check_vary(root: &Table, start: Span, out: &mut Mistakes, read_file: &Rea
 /// Checks the small size. Mistakes of the file itself are in `out` already.
 pub fn check_small(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadFile<'_>) {
     let Some(variant) = small(root, out) else { return };
-    let mut check = Check { start, known: out.emptied(), read_file };
-    let of_the_file = check.mistakes(root);
-    check.known = of_the_file;
-    match apply(root, &variant) {
-        Ok(changed) => {
-            check.new_mistakes(&changed).into_iter().for_each(|m| out.add(variant.place(m)));
+    Check::of(root, start, out, read_file).variant(root, &variant, out);
+}
+
+/// Checks a reproduced failure: a scenario with two sides, one that has a documented failure and one that has
+/// not. Mistakes of the file itself are in `out` already.
+///
+/// `cure` and `harm` are overrides, as on the command line. With `cure` the affected side behaves as the
+/// other one, with `harm` the other way round; either must make an expectation of the scenario fail, or the
+/// scenario proves nothing. Here it is checked that they can be applied, and leave it as sound as it was.
+pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadFile<'_>) {
+    for key in ["cure", "harm"] {
+        let Some(list) = root.inner("kb").get(key) else { continue };
+        if list.items().is_empty() {
+            let hint = "write [\"host.wins.profile=nt40-sp5\"]";
+            out.refuse(list.span, format!("`{key}` sets nothing"), hint);
         }
-        Err(mistake) => out.add(mistake),
+        let mut changed = base(root);
+        changed.entries.retain(|entry| entry.key != "kb");
+        let (check, before) = (Check::of(&changed, start, out, read_file), out.len());
+        for (text, span) in list.items().iter().filter_map(|item| Some((item.text()?, item.span))) {
+            let done = sides(text, span).and_then(|(path, value)| {
+                put(&mut changed, path, span, Node { span, ..override_value(0, 0, value) })
+            });
+            done.unwrap_or_else(|mistake| out.add(mistake));
+        }
+        let found = if out.len() == before { check.new_mistakes(&changed) } else { Vec::new() };
+        found.into_iter().for_each(|mistake| out.add(Mistake { span: list.span, ..mistake }));
     }
 }
 
@@ -77,7 +99,20 @@ struct Check<'a> {
     read_file: &'a ReadFile<'a>,
 }
 
-impl Check<'_> {
+impl<'a> Check<'a> {
+    fn of(root: &Table, start: Span, out: &Mistakes, read_file: &'a ReadFile<'a>) -> Check<'a> {
+        let check = Check { start, known: out.emptied(), read_file };
+        Check { known: check.mistakes(root), ..check }
+    }
+
+    /// Tells what is wrong with one variant alone; a path that is none, once for all its values.
+    fn variant(&self, root: &Table, variant: &Variant, out: &mut Mistakes) {
+        match apply(root, variant).map(|changed| self.new_mistakes(&changed)) {
+            Ok(all) => all.into_iter().for_each(|mistake| out.add(variant.place(mistake))),
+            Err(mistake) => out.add(mistake),
+        }
+    }
+
     fn mistakes(&self, root: &Table) -> Mistakes {
         let mut found = self.known.emptied();
         check_table(root, &SCENARIO, self.start, &mut found);
@@ -89,30 +124,5 @@ impl Check<'_> {
     fn new_mistakes(&self, root: &Table) -> Vec<Mistake> {
         let (found, known) = (self.mistakes(root), self.known.sorted());
         found.sorted().into_iter().filter(|m| !known.contains(m)).cloned().collect()
-    }
-}
-
-/// Each variant alone.
-fn check_each(axes: &[Axis], base: &Table, check: &Check<'_>, out: &mut Mistakes) {
-    let mut count = 0;
-    for axis in axes {
-        for variant in &axis.variants {
-            count += 1;
-            if count > VALUES_MAX {
-                let message = format!("a sweep takes {VALUES_MAX} values at most");
-                out.add(Mistake::new(variant.span, message));
-                return;
-            }
-            let changed = match apply(base, variant) {
-                Ok(changed) => changed,
-                Err(mistake) => {
-                    out.add(mistake); // the same for every value of a path: told once
-                    continue;
-                }
-            };
-            for mistake in check.new_mistakes(&changed) {
-                out.add(variant.place(mistake));
-            }
-        }
     }
 }

@@ -6,7 +6,7 @@
 //! whole file is checked again. What goes wrong only then is a mistake of that value, reported there.
 
 use super::diagnose::{Mistake, Mistakes, nearest};
-use super::document::{Node, Span, Table, Value, bare_value, write_value};
+use super::document::{Entry, Node, Span, Table, Value, bare_value, span_of, write_value};
 use super::language::SCENARIO;
 use super::paths::{put, sweep_out, take};
 use super::types::{VaryPlan, VaryValue};
@@ -84,7 +84,7 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
             Value::Table(_) if SCENARIO.find(name).is_some() => {
                 let message = format!("`{name}` is a table of the scenario itself");
                 let hint = "put a path in quotes: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
-                out.add(Mistake::new(span, message).hint(hint));
+                out.refuse(span, message, hint);
                 continue;
             }
             Value::Table(alternatives) => {
@@ -95,8 +95,8 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
                 all.filter_map(|e| alternative(name, &e.key, e.key_span, &e.node, out)).collect()
             }
             _ => {
-                let mistake = Mistake::new(entry.node.span, "a varied value needs a list");
-                out.add(mistake.hint("write [\"5ms\", \"50ms\"]"));
+                let message = "a varied value needs a list";
+                out.refuse(entry.node.span, message, "write [\"5ms\", \"50ms\"]");
                 continue;
             }
         };
@@ -110,7 +110,7 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
                     true => format!("`{name}` is to be `{twin}` twice"),
                     false => format!("`{name}` has an alternative `{twin}` already"),
                 };
-                out.add(Mistake::new(variant.span, message).hint("each is run once"));
+                out.refuse(variant.span, message, "each is run once");
             }
         }
         for (path, span, _) in variants.iter().flat_map(|variant| &variant.set) {
@@ -122,7 +122,7 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
                 "seed" => ("every setting is run with the same seeds", "give them with --seeds"),
                 _ => continue,
             };
-            out.add(Mistake::new(*span, message).hint(hint));
+            out.refuse(*span, message, hint);
             break;
         }
         axes.push(Axis { name: name.clone(), variants });
@@ -151,13 +151,13 @@ fn alternative(
 ) -> Option<Variant> {
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
         let message = format!("`{name}` is no name for an alternative");
-        out.add(Mistake::new(span, message).hint("it has no comma, quote, dot or `=`"));
+        out.refuse(span, message, "it has no comma, quote, dot or `=`");
         return None;
     }
     let Some(table) = node.table() else {
         let message = format!("an alternative is a table, and `{name}` is {}", node.type_name());
         let hint = "write { \"link.wan.delay\" = \"5ms\", remove = [\"host.old\"] }";
-        out.add(Mistake::new(node.span, message).hint(hint));
+        out.refuse(node.span, message, hint);
         return None;
     };
     let pick = format!("vary.{axis}={name}");
@@ -176,7 +176,7 @@ fn alternative(
         if entry.node.table().is_some() && SCENARIO.find(&entry.key).is_some() {
             let message = format!("this would replace everything below `{}`", entry.key);
             let hint = "put the path in quotes: \"host.wins-a.profile\" = \"nt40\"";
-            out.add(Mistake::new(entry.key_span, message).hint(hint));
+            out.refuse(entry.key_span, message, hint);
             continue;
         }
         variant.set.push((entry.key.clone(), entry.key_span, entry.node.clone()));
@@ -262,19 +262,14 @@ pub fn choose(
     };
     Some(apply(root, variant).map(|changed| {
         *root = changed;
-        if let Some(entry) = root.entries.iter_mut().find(|e| e.key == "vary")
-            && let Value::Table(table) = &mut entry.node.value
-        {
-            table.entries.retain(|e| e.key != axis);
-        }
+        keep_axes(root, |entry| entry.key != axis);
     }))
 }
 
 fn no_alternative(axis: &Axis, value: &str, span: Span) -> Mistake {
     let names: Vec<&str> = axis.variants.iter().map(|v| v.name.as_str()).collect();
     let message = format!("`{}` has no alternative `{value}`", axis.name);
-    let mistake = Mistake::new(span, message).suggest(nearest(value, names.iter().copied()));
-    mistake.note(format!("there is: {}", names.join(", ")))
+    Mistake::new(span, message).among(value, "there is", &names)
 }
 
 /// `--vary path=v1,v2` or `--vary NAME=a,b`: these values instead of those of the file, or of all its
@@ -287,47 +282,37 @@ pub fn apply_vary(
 ) -> Result<(), Mistake> {
     let mut ignored = Mistakes::default();
     let known = axes(root, &mut ignored).into_iter().find(|a| a.name == name);
-    let mut table = root.get("vary").and_then(Node::table).cloned().unwrap_or_default();
-    let old = table.entries.iter_mut().find(|e| e.key == name);
-    if let (Some(axis), Some(entry)) = (&known, &old)
-        && let Value::Table(alternatives) = &entry.node.value
-    {
-        let mut chosen = Table::default();
-        for value in &values {
+    let mut table = root.inner("vary").clone();
+    if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Node::table)) {
+        let chosen = values.iter().map(|value| {
             let wanted = bare_value(value);
-            let Some(found) = alternatives.entries.iter().find(|e| e.key == wanted) else {
-                return Err(no_alternative(axis, &wanted, value.span));
-            };
-            chosen.entries.push(found.clone());
-        }
-        table.entries.iter_mut().filter(|e| e.key == name).for_each(|e| {
-            e.node.value = Value::Table(chosen.clone());
+            let found = all.entries.iter().find(|e| e.key == wanted).cloned();
+            found.ok_or_else(|| no_alternative(&axis, &wanted, value.span))
         });
+        let chosen = Value::Table(Table { entries: chosen.collect::<Result<_, _>>()? });
+        table.or_insert(name, span, Value::List(Vec::new())).value = chosen;
     } else {
         let node = Node { span, value: Value::List(values) };
-        let entry = super::document::Entry { key: name.to_string(), key_span: span, node };
+        let entry = Entry { key: name.to_string(), key_span: span, node };
         match table.entries.iter_mut().find(|e| e.key == name) {
             Some(old) => *old = entry,
             None => table.entries.push(entry),
         }
     }
-    let node = Node { span, value: Value::Table(table) };
-    match root.entries.iter_mut().find(|e| e.key == "vary") {
-        Some(entry) => entry.node.value = node.value,
-        None => {
-            let key = "vary".to_string();
-            root.entries.push(super::document::Entry { key, key_span: span, node });
-        }
-    }
+    root.or_insert("vary", span, Value::Table(Table::default())).value = Value::Table(table);
     Ok(())
 }
 
 /// What `--set` gives a path does not vary any more, whatever the file tries there.
 pub fn pin(root: &mut Table, path: &str) {
+    keep_axes(root, |axis| axis.key != path || axis.node.table().is_some());
+}
+
+fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
     if let Some(entry) = root.entries.iter_mut().find(|entry| entry.key == "vary")
         && let Value::Table(table) = &mut entry.node.value
     {
-        table.entries.retain(|axis| axis.key != path || axis.node.table().is_some());
+        table.entries.retain(stays);
     }
 }
 
@@ -338,10 +323,7 @@ pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes
         let path = text.split_once('=')?.0.trim();
         Some(path.strip_prefix("vary.").unwrap_or(path).to_string())
     };
-    let span = |n: usize, text: &str| {
-        let end = text.split_once('=').map_or(0, |(path, _)| path.len() as u32);
-        Span { source: n as u32 + 1, start: 0, end }
-    };
+    let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
     for (n, text) in overrides.iter().enumerate() {
         let Some(name) = path(text) else { continue };
         let lost = overrides[..n].iter().filter_map(|set| path(set)).find(|p| is_within(p, &name));
@@ -359,7 +341,7 @@ pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes
         if let Some(first) = varied[..n].iter().find(|other| path(other).as_ref() == Some(&name)) {
             let values = text.split_once('=').map_or("", |(_, values)| values);
             let hint = format!("write --vary {first},{values}");
-            out.add(Mistake::new(span, format!("`{name}` is varied twice")).hint(hint));
+            out.refuse(span, format!("`{name}` is varied twice"), hint);
         }
         let lost = overrides.iter().filter_map(|set| path(set)).find(|set| is_within(set, &name));
         if let Some(lost) = lost {
@@ -367,7 +349,7 @@ pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes
                 true => format!("`{name}` is set, and varied as well"),
                 false => format!("every value of `{name}` replaces `{lost}`, which is set"),
             };
-            out.add(Mistake::new(span, message).hint("leave out --set or --vary"));
+            out.refuse(span, message, "leave out --set or --vary");
         }
     }
 }
@@ -389,11 +371,8 @@ pub fn base(root: &Table) -> Table {
 /// # Errors
 /// A path that is none, which the check of all variants would have found.
 pub fn combined(base: &Table, axes: &[Axis], choice: &[usize]) -> Result<Table, Mistake> {
-    let mut changed = base.clone();
-    for (axis, &index) in axes.iter().zip(choice) {
-        changed = apply(&changed, &axis.variants[index])?;
-    }
-    Ok(changed)
+    let mut variants = axes.iter().zip(choice).map(|(axis, &index)| &axis.variants[index]);
+    variants.try_fold(base.clone(), |changed, variant| apply(&changed, variant))
 }
 
 /// All combinations, the last axis running fastest; one without choices if nothing varies.

@@ -4,7 +4,7 @@
 use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
-use super::grammar::Key;
+use super::grammar::{Key, OtherWords};
 use super::installed::Installed;
 use super::lower::Build;
 use super::plan::Plan;
@@ -48,6 +48,8 @@ pub struct Protocol {
     pub brings_address: fn(&Table) -> bool,
     /// Addresses that the host of an entry gives to others, from and to: the plan gives them to nobody.
     pub gives_out: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
+    /// What other tools call its keys.
+    pub other_words: OtherWords,
     /// What it sets up beyond that.
     pub setup: Option<&'static dyn Setup>,
     /// Looks at the finished plan for what no single word can see.
@@ -68,6 +70,7 @@ impl Protocol {
         routers: &[],
         brings_address: |_| false,
         gives_out: |_| Vec::new(),
+        other_words: &[],
         setup: None,
         checks: &[],
         watching: Watching::NOTHING,
@@ -111,14 +114,26 @@ impl Watching {
 }
 
 /// How a word is read.
-pub type Read<T> = fn(&mut Build<'_>, &Entry) -> Option<T>;
+pub enum Read<T> {
+    /// From its entry, whatever stands there.
+    Entry(ReadFrom<Entry, T>),
+    /// From its table; any other value has been reported.
+    Table(ReadFrom<Table, T>),
+}
+
+type ReadFrom<V, T> = fn(&mut Build<'_>, &V) -> Option<T>;
 
 /// The words of one kind that a protocol brings.
 pub type Of<T> = fn(&'static Protocol) -> &'static [Word<T>];
 
 /// A word.
-pub const fn word<T>(key: Key, story: &'static str, read: Read<T>) -> Word<T> {
-    Word { key, story, read }
+pub const fn word<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Word<T> {
+    Word { key, story, read: Read::Entry(read) }
+}
+
+/// A word that takes a table.
+pub const fn table_word<T>(key: Key, story: &'static str, read: ReadFrom<Table, T>) -> Word<T> {
+    Word { key, story, read: Read::Table(read) }
 }
 
 /// What is made of words can be run, and is shown by what it says.

@@ -5,12 +5,12 @@
 //! what is its own, so that a hundred thousand hosts stay affordable.
 
 use super::registry_file::RegistryFile;
-use super::types::{DurationRange, GroupRef, HostRef, RouterRef, SubnetRef, WorkloadRef};
+use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
 use crate::base::{SimDuration, SimTime};
-use crate::net::{MediumConfig, RouterConfig, TcpConfig};
+use crate::net::{MediumConfig, Prefix, RouterConfig, RouterId, SubnetId, TcpConfig};
 use crate::sim::cpu::CpuConfig;
 use crate::sim::disk::DiskParams;
-use crate::sim::{HardwareSpec, ProgramSpec};
+use crate::sim::{AdapterSpec, HardwareSpec, ProgramSpec};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -62,10 +62,8 @@ impl Parts {
 pub struct SubnetPlan {
     /// Its name.
     pub name: String,
-    /// The network address.
-    pub network: Ipv4Addr,
-    /// Length of the network prefix, 8 to 30 bits.
-    pub prefix: u8,
+    /// Its addresses.
+    pub prefix: Prefix,
     /// How datagrams fare inside it.
     pub medium: MediumConfig,
 }
@@ -76,7 +74,7 @@ pub struct RouterPlan {
     /// Its name.
     pub name: String,
     /// The subnets it stands on, and its address there. Links are listed in [`WorldPlan::links`].
-    pub attached: Vec<(SubnetRef, Ipv4Addr)>,
+    pub attached: Vec<(SubnetId, Ipv4Addr)>,
     /// Which broadcasts it passes on: none unless it is told so.
     pub config: RouterConfig,
     /// Whether the file names it, or a link between two subnets implied it.
@@ -89,7 +87,7 @@ pub struct LinkPlan {
     /// Its name.
     pub name: String,
     /// The routers at its two ends, in the order of the file.
-    pub ends: [RouterRef; 2],
+    pub ends: [RouterId; 2],
     /// How datagrams fare in each direction.
     pub medium: MediumConfig,
 }
@@ -182,28 +180,17 @@ pub struct HostPlan {
     /// The entry it comes from.
     pub group: GroupRef,
     /// Where it stands.
-    pub subnet: SubnetRef,
+    pub subnet: SubnetId,
     /// Its address there.
     pub address: Ipv4Addr,
     /// Its other adapters, such as one on the interconnect of a cluster.
-    pub interfaces: Vec<InterfacePlan>,
+    pub interfaces: Vec<AdapterSpec>,
     /// When it is switched on first.
     pub boot: Boot,
     /// Whether a protocol's server works on its processor and disk.
     pub has_server: bool,
     /// Whether a protocol keeps something in its registry.
     pub needs_registry: bool,
-}
-
-/// An adapter of a host beside the first.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct InterfacePlan {
-    /// Where it is connected.
-    pub subnet: SubnetRef,
-    /// Its address there.
-    pub address: Ipv4Addr,
-    /// Whether the services of its host are bound to it.
-    pub bound: bool,
 }
 
 /// When a host is switched on first.
@@ -235,6 +222,11 @@ impl WorldPlan {
     /// The host with this name.
     pub fn host(&self, name: &str) -> Option<HostRef> {
         self.hosts.iter().position(|h| h.name == name).map(|i| HostRef(i as u32))
+    }
+
+    /// What a host is called.
+    pub fn name_of(&self, host: HostRef) -> &str {
+        &self.hosts[host.index()].name
     }
 
     /// What a host shares with the others of its entry.
@@ -282,33 +274,18 @@ impl WorldPlan {
 
 impl HostPlan {
     /// All its adapters, the first one first: where each is connected, and its address there.
-    pub fn adapters(&self) -> impl Iterator<Item = (SubnetRef, Ipv4Addr)> {
+    pub fn adapters(&self) -> impl Iterator<Item = (SubnetId, Ipv4Addr)> {
         let more = self.interfaces.iter().map(|adapter| (adapter.subnet, adapter.address));
         std::iter::once((self.subnet, self.address)).chain(more)
     }
 
     /// Its address on a subnet, if it stands there.
-    pub fn address_on(&self, subnet: SubnetRef) -> Option<Ipv4Addr> {
+    pub fn address_on(&self, subnet: SubnetId) -> Option<Ipv4Addr> {
         self.adapters().find(|(on, _)| *on == subnet).map(|(_, address)| address)
     }
 
     /// Whether one of its adapters has an address.
     pub fn has(&self, address: Ipv4Addr) -> bool {
         self.adapters().any(|(_, own)| own == address)
-    }
-}
-
-impl SubnetPlan {
-    /// The netmask as a number.
-    pub const fn mask(&self) -> u32 {
-        if self.prefix == 0 { 0 } else { u32::MAX << (32 - self.prefix as u32) }
-    }
-    /// The broadcast address.
-    pub const fn broadcast(&self) -> Ipv4Addr {
-        Ipv4Addr::from_bits(self.network.to_bits() | !self.mask())
-    }
-    /// Whether an address belongs to it, network and broadcast address included.
-    pub const fn contains(&self, address: Ipv4Addr) -> bool {
-        address.to_bits() & self.mask() == self.network.to_bits()
     }
 }

@@ -8,7 +8,7 @@ use super::disk::DiskLoss;
 use super::hardware::Hardware;
 use super::service::Service;
 use super::system::SystemPart;
-use crate::base::{Machine, SimDuration, SimTime, TimerId};
+use crate::base::{Machine, SimTime, TimerId};
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -194,13 +194,4 @@ impl Host {
         let streams = self.hardware.as_ref().and_then(|hardware| hardware.tcp.next_deadline());
         streams.unwrap_or(SimTime::MAX)
     }
-}
-
-/// How long a host takes from power-on to its first packet.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct BootTime {
-    /// The shortest.
-    pub low: SimDuration,
-    /// The longest.
-    pub high: SimDuration,
 }

@@ -7,11 +7,11 @@
 //! | death | disk, services, shared bus and programs at once |
 
 use super::happening::What;
-use super::host::{BootTime, Death, HostId, Life};
+use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::shared::SharedBus;
 use super::world::World;
-use crate::base::{Scheduler, SimDuration, SimTime};
+use crate::base::{DurationRange, Scheduler, SimDuration, SimTime};
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -31,7 +31,7 @@ impl World {
     }
 
     /// A boot time between the two ends, the same for the same boot of the same host in every run.
-    pub fn boot_time(&self, name: &str, id: HostId, range: BootTime) -> SimDuration {
+    pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
         let path = format!("host/{name}/boot/{}", self.hosts[id.0 as usize].boots);
         self.streams.stream(&path).duration(range.low, range.high)
     }

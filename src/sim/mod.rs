@@ -27,7 +27,7 @@ mod world;
 pub use desk::{Adapter, Desk};
 pub use happening::{Happening, Happenings, LogEntry, News, What};
 pub use hardware::{Hardware, HardwareSpec};
-pub use host::{BootTime, Death, Host, HostId, Life, PARKED_MAX};
+pub use host::{Death, Host, HostId, Life, PARKED_MAX};
 pub use ports::{Concerns, Ear, ReadTopic, Topic};
 pub use service::{Heard, NameIs, Notice, Place, Service};
 pub use sharing::BusSpec;

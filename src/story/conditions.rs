@@ -2,32 +2,31 @@
 
 use crate::measure::catalogue;
 use crate::registry::{KeyPath, Value as Data};
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, data, key, must, spec};
+use crate::scenario::parameters::Worded;
 use crate::scenario::{
-    Build, Choose, Condition, Edits, HostRef, How, JUDGED_NODES, Plan, View, Word, amounts,
-    data_of, odd_one, value_name, word,
+    Build, Choose, Condition, Edits, Figure, HostTarget, How, JUDGED_NODES, View, Word, amounts,
+    data_of, odd_one, table_word, value_name,
 };
-use crate::sim::{Host, ProgramState, What, World};
+use crate::sim::{Host, ProgramState, What};
 
 /// Of hosts and of the whole run.
 pub static CONDITIONS: &[Word<Condition>] = &[
-    word(
+    table_word(
         key("measure", Table(&MEASURE), "A measure at the end of the run."),
         "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
-        |build, entry| {
-            let measured = build.measure(entry.node.table()?)?;
+        |build, table| {
+            let measured = build.measure(table)?;
             let says = amounts::measure(&measured.name, measured.figure, &measured.limit);
             Some(Condition::new(says, Vec::new(), How::Measure(measured)))
         },
     ),
-    word(
+    table_word(
         key("event_logged", Table(&EVENT), "A host has logged an event."),
         "What an administrator finds in the Event Viewer afterwards.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let id = u32::try_from(table.count("id")?).ok()?;
             event_is_logged(build, id, table.get("id")?);
             let all = || build.plan.host_refs().collect();
@@ -44,37 +43,31 @@ pub static CONDITIONS: &[Word<Condition>] = &[
 
 /// Of registries and services.
 pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
-    word(
+    table_word(
         key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
         "What regedit would show on those machines.",
-        |build, entry| registry_value(build, entry.node.table()?),
+        registry_value,
     ),
-    word(
+    table_word(
         key("service_runs", Table(&SERVICE_RUNS), "A service runs on hosts."),
         "What the list of services shows as \"Started\".",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let hosts = table.get("on").and_then(|n| build.step_hosts(n))?;
             let service = table.get("service")?;
             let program = service.text()?.to_string();
-            build.have_program(&hosts, &program, service.span);
+            build.have_program(&hosts.hosts, &program, service.span);
             let says = format!("{program} runs on {}", build.words().target(&hosts));
-            let (same, name) = (hosts.clone(), program.clone());
+            let wanted = program.clone();
             let concerns = |what: &What| {
                 matches!(what, What::Program { .. } | What::Up | What::Down(_))
                     || what.moves_roles()
             };
-            let about = hosts.hosts.clone();
-            let now = move |view: &View<'_>| same.each_now(view.world, |host| runs(host, &name));
-            Some(Condition::level(says, about, concerns, now, move |view| {
-                let fits = |host: HostRef| runs(view.world.host(host.id()), &program);
-                let host = odd_one(&hosts.now(&hosts.hosts, view.world), fits)?;
-                let name = &view.plan.hosts[host.index()].name;
-                Some(match (fits(host), view.world.host(host.id()).is_up()) {
-                    (true, _) => format!("{program} runs on {name}"),
-                    (false, true) => format!("{program} does not run on {name}"),
-                    (false, false) => format!("{name} is not up"),
-                })
+            let holds = move |host: &Host| runs(host, &wanted);
+            Some(of_hosts(says, hosts, concerns, holds, move |host, name| {
+                match runs(host, &program) {
+                    true => format!("{program} runs on {name}"),
+                    false => format!("{program} does not run on {name}"),
+                }
             }))
         },
     ),
@@ -84,7 +77,7 @@ static MEASURE: Spec = spec(
     "a measure",
     &[
         must("name", Text, "Its dotted name: replication.lag."),
-        key("figure", Word(&["count", "min", "p50", "p90", "p99", "max"]), "Default max."),
+        key("figure", Figure::KIND, "Default max."),
         key("at_least", Limit, "Not below."),
         key("at_most", Limit, "Not above."),
     ],
@@ -121,8 +114,8 @@ fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Node) {
     let above = all.partition_point(|known| u32::from(known.id) < id);
     let near = &all[above.saturating_sub(1)..(above + 1).min(all.len())];
     let near: Vec<String> = near.iter().map(|known| known.id.to_string()).collect();
-    let mistake = Mistake::new(node.span, format!("no machine here ever logs event {id}"));
-    build.out.add(mistake.hint(format!("the nearest it knows: {}", near.join(" and "))));
+    let message = format!("no machine here ever logs event {id}");
+    build.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
 }
 
 /// What a value of the registry must be.
@@ -140,16 +133,16 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let bare = all.find(|host| !build.plan.has_registry(**host));
     if let (Some(bare), Some(on)) = (bare, table.get("on")) {
         let name = &build.plan.hosts[bare.index()].name;
-        let mistake = Mistake::new(on.span, format!("`{name}` has no registry"));
-        build.out.add(mistake.hint("give the host a `registry` or a `service`"));
+        let message = format!("`{name}` has no registry");
+        build.out.refuse(on.span, message, "give the host a `registry` or a `service`");
     }
     let path = table.get("key").and_then(|n| build.registry_key(n));
     let value = table.text("value").map(str::to_string);
-    let absent = table.switch("absent").unwrap_or(false);
+    let absent = table.is_on("absent");
     let wanted = match table.get("data") {
         Some(node) if absent => {
-            let mistake = Mistake::new(node.span, "what is not there has no data");
-            build.out.add(mistake.hint("leave out `data` or `absent`"));
+            let message = "what is not there has no data";
+            build.out.refuse(node.span, message, "leave out `data` or `absent`");
             Wanted::Absent
         }
         Some(node) => Wanted::Equals(build.registry_data(node)?),
@@ -174,24 +167,11 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
         let told = matches!(what, What::Up | What::Down(_) | What::Registry);
         told || moves && what.moves_roles()
     };
-    let (about, same) = (hosts.hosts.clone(), hosts.clone());
+    let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
+    let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
     let (key, name) = (path.clone(), value.clone());
-    let has = {
-        let (path, value) = (path.clone(), value.clone());
-        move |host: &Host| has_value(host, &path, value.as_deref(), &wanted)
-    };
-    let has = std::sync::Arc::new(has);
-    let fits = has.clone();
-    let now = move |view: &View<'_>| hosts.each_now(view.world, |host| has(host));
-    let condition = Condition::level(says, about, concerns, now, {
-        let same = same.clone();
-        move |view| {
-            let all = same.now(&same.hosts, view.world);
-            let host = odd_one(&all, |host| fits(view.world.host(host.id())))?;
-            Some(in_registry(host, &path, value.as_deref(), view.plan, view.world))
-        }
-    });
-    Some(condition.echoes(move |step| {
+    let found = move |host: &Host, name: &str| in_registry(host, name, &path, value.as_deref());
+    Some(of_hosts(says, hosts, concerns, has, found).echoes(move |step| {
         step.facts.of::<Edits>().any(|Edits(written, set)| {
             let here = same.choose == written.choose
                 && same.hosts.iter().all(|host| written.hosts.contains(host));
@@ -213,17 +193,7 @@ fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &Wanted) ->
     }
 }
 
-fn in_registry(
-    host: HostRef,
-    key: &KeyPath,
-    value: Option<&str>,
-    plan: &Plan,
-    world: &World,
-) -> String {
-    let (name, host) = (&plan.hosts[host.index()].name, world.host(host.id()));
-    if !host.is_up() {
-        return format!("{name} is not up");
-    }
+fn in_registry(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {
     let Some(registry) = host.system().map(|system| system.registry()) else {
         return format!("{name} has no registry");
     };
@@ -242,4 +212,27 @@ fn runs(host: &Host, program: &str) -> bool {
         && programs.any(|(name, state)| {
             name.eq_ignore_ascii_case(program) && state == ProgramState::Running
         })
+}
+
+/// Something that must be so of whoever is meant at a moment; `found` gets one that is up, and its name.
+fn of_hosts(
+    says: String,
+    hosts: HostTarget,
+    concerns: impl Fn(&What) -> bool + Send + Sync + 'static,
+    holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
+    found: impl Fn(&Host, &str) -> String + Send + Sync + 'static,
+) -> Condition {
+    let (same, fits) = (hosts.clone(), holds.clone());
+    let now = move |view: &View<'_>| same.each_now(view.world, &holds);
+    Condition::level(
+        says,
+        hosts.hosts.clone(),
+        concerns,
+        now,
+        move |View { plan, world, .. }| {
+            let odd = odd_one(&hosts.now(&hosts.hosts, world), |host| fits(world.host(host.id())))?;
+            let (host, name) = (world.host(odd.id()), plan.name_of(odd));
+            Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
+        },
+    )
 }

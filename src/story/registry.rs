@@ -1,32 +1,28 @@
 //! Steps on registries: somebody edits them, as with `regedit`.
 
 use crate::registry::{KeyPath, Registry, RegistryError, Rights, Security};
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, data, key, must, spec};
 use crate::scenario::{
-    Build, Edits, HostTarget, NODES, Step, Word, away, data_of, value_name, word,
+    Build, Edits, HostTarget, NODES, Step, Word, away, data_of, table_word, value_name,
 };
 
 /// Those most used come first.
 pub static STEPS: &[Word<Step>] = &[
-    word(
+    table_word(
         key("set_registry", Table(&SET), "Sets a registry value."),
         "An administrator opens regedit and changes a value, or a setup program does.",
-        |build, entry| {
-            let table = entry.node.table()?;
-            let hosts = table.get("on").and_then(|n| build.step_hosts(n));
-            let path = table.get("key").and_then(|n| build.registry_key(n));
+        |build, table| {
+            let place = place(build, table);
             let name = table.text("value").unwrap_or_default().to_string();
             let node = table.get("data");
             let data = node.and_then(|node| build.registry_data(node));
             if node.is_none() {
-                let span = table.get("key").map(|n| n.span).unwrap_or_default();
-                let mistake = Mistake::new(span, "nothing is said about the data");
-                build.out.add(mistake.hint("add data = 1, or data = \"text\""));
+                let message = "nothing is said about the data";
+                build.out.refuse(table.span("key"), message, "add data = 1, or data = \"text\"");
             }
-            let (hosts, path, data) = (hosts?, path?, data?);
+            let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
                 build.check_edit(&hosts.hosts, written, None, node?);
@@ -37,11 +33,10 @@ pub static STEPS: &[Word<Step>] = &[
             Some(edit(build, hosts, |on| format!("{what} on {on}"), change).tells(fact))
         },
     ),
-    word(
+    table_word(
         key("delete_registry", Table(&DELETE), "Deletes a registry value or key."),
         "Somebody tidies up with regedit, or a program is removed and takes its keys with it.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let (hosts, path) = place(build, table)?;
             let name = table.text("value").map(str::to_string);
             let of =
@@ -51,15 +46,13 @@ pub static STEPS: &[Word<Step>] = &[
                 Some(name) => registry.delete_value(&path, name).map(|_| ()),
                 None => registry.delete_tree(&path),
             };
-            let fact = Edits(hosts.clone(), None);
-            Some(edit(build, hosts, |on| format!("{says} on {on}"), change).tells(fact))
+            Some(edit(build, hosts, |on| format!("{says} on {on}"), change))
         },
     ),
-    word(
+    table_word(
         key("protect_registry", Table(&PROTECT), "Gives a registry key a descriptor of its own."),
         "Somebody hardens a server and takes away rights on a key; a service that needs it fails at its next start.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let (hosts, path) = place(build, table)?;
             let accounts = table.items("accounts").iter().filter_map(|node| node.text());
             let accounts: Vec<String> = accounts.map(str::to_string).collect();
@@ -68,16 +61,14 @@ pub static STEPS: &[Word<Step>] = &[
                 let grants = accounts.iter().map(|account| (account.as_str(), Rights::FULL));
                 registry.set_security(&path, Some(Security::of(grants)))
             };
-            let fact = Edits(hosts.clone(), None);
             let says = |on: &str| format!("{what} on {on}: {alone} alone");
-            Some(edit(build, hosts, says, change).tells(fact))
+            Some(edit(build, hosts, says, change))
         },
     ),
-    word(
+    table_word(
         key("import_reg", Table(&IMPORT), "Imports a `.reg` file."),
         "Somebody double-clicks a .reg file: all its values are set at once.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let hosts = table.get("on").and_then(|n| build.step_hosts(n));
             let node = table.get("file")?;
             let file = build.reg_text(node);
@@ -88,8 +79,7 @@ pub static STEPS: &[Word<Step>] = &[
                 registry.apply(&file.contents);
                 Ok(())
             };
-            let fact = Edits(hosts.clone(), None);
-            Some(edit(build, hosts, |on| format!("{what} imported on {on}"), change).tells(fact))
+            Some(edit(build, hosts, |on| format!("{what} imported on {on}"), change))
         },
     ),
 ];
@@ -148,6 +138,7 @@ fn edit(
 ) -> Step {
     let says = says(&build.words().target(&hosts));
     let bare = hosts.hosts.iter().copied().find(|host| !build.plan.has_registry(*host));
+    let fact = Edits(hosts.clone(), None);
     let step = Step::new(says, move |stage| {
         let hosts = stage.targets(&hosts);
         stage.remark_idle(&hosts, |host, world| match world.host(host.id()).system() {
@@ -160,7 +151,7 @@ fn edit(
             let change = |registry: &mut Registry| error = change(registry).err();
             stage.world.edit_registry(host.id(), change, stage.sched);
             if let Some(error) = error {
-                let name = &stage.plan.hosts[host.index()].name;
+                let name = stage.plan.name_of(host);
                 stage.remark(format!("not on {name}: {error}"));
             }
         }
@@ -170,5 +161,5 @@ fn edit(
         let message = format!("this step does nothing at `{name}`: it has no registry");
         Some((message, "give the host a `registry` or a `service`"))
     });
-    step
+    step.tells(fact)
 }

@@ -3,17 +3,17 @@
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
-use crate::scenario::{Boots, Build, Moves, Step, Word, away, values, word};
-use crate::sim::Life;
+use crate::scenario::{Boots, Build, HostRef, Moves, Step, Word, away, table_word, values, word};
+use crate::sim::{Life, World};
 use std::net::Ipv4Addr;
 
 /// Those most used come first.
 pub static STEPS: &[Word<Step>] = &[
-    word(
+    table_word(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
         "Somebody carries a laptop to another building, or a desk moves: the machine gets an address there, and \
          whoever remembers the old one does not find it.",
-        |build, entry| roam(build, entry.node.table()?),
+        roam,
     ),
     word(
         key("shut_down", Hosts, "Shuts hosts down cleanly."),
@@ -21,15 +21,10 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let hosts = build.host_set(&entry.node);
             let says = format!("{} shut down cleanly", build.words().hosts(&hosts));
-            let all = hosts.clone();
-            let step = Step::new(says, move |stage| {
-                stage.remark_idle(&all, |host, world| match world.host(host.id()).life() {
-                    Life::On | Life::Booting => None,
-                    Life::Off | Life::Paused | Life::ShuttingDown => away(host, world),
-                });
-                all.iter().for_each(|host| stage.world.shut_down(host.id(), stage.sched));
+            let why_not = |host, world: &World| away(host, world).filter(|_| !is_on(host, world));
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.shut_down(host.id(), stage.sched);
             });
-            let step = step.by(&hosts);
             Some(step.takes_away(move |w| hosts.iter().all(|host| !w.host(host.id()).is_up())))
         },
     ),
@@ -39,14 +34,8 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let hosts = build.host_set(&entry.node);
             let says = format!("{} switched on", build.words().hosts(&hosts));
-            let all = hosts.clone();
-            let step = Step::new(says, move |stage| {
-                stage.remark_idle(&all, |host, world| match world.host(host.id()).life() {
-                    Life::On | Life::Booting => Some("is on already"),
-                    Life::Off | Life::Paused | Life::ShuttingDown => None,
-                });
-                all.iter().for_each(|&host| stage.boot(host));
-            });
+            let why_not = |host, world: &World| is_on(host, world).then_some("is on already");
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| stage.boot(host));
             Some(step.tells(Boots(hosts)))
         },
     ),
@@ -88,11 +77,7 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
             continue;
         }
         let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
-        let Some(address) = build.free_address(to, &owner) else {
-            let name = build.plan.subnets[to.index()].name.clone();
-            build.mistake(to_node.span, format!("subnet `{name}` is full"));
-            break;
-        };
+        let Some(address) = build.needs_address(to, &owner, to_node.span) else { break };
         addresses.push(address);
     }
     let subnet = &build.plan.subnets[to.index()].name;
@@ -102,14 +87,17 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     };
     let says = format!("{} moves to {there}", build.words().hosts(&hosts));
     let step = Step::new(says, move |stage| {
-        let subnet = to.id();
         for (host, &address) in hosts.iter().zip(&addresses) {
             // An address that somebody took meanwhile leaves the host where it is.
-            if stage.world.roam(host.id(), subnet, address, stage.sched).is_err() {
-                let name = &stage.plan.hosts[host.index()].name;
+            if stage.world.roam(host.id(), to, address, stage.sched).is_err() {
+                let name = stage.plan.name_of(*host);
                 stage.remark(format!("{name} stays where it is: {address} is taken"));
             }
         }
     });
     Some(step.tells(Moves))
+}
+
+fn is_on(host: HostRef, world: &World) -> bool {
+    matches!(world.host(host.id()).life(), Life::On | Life::Booting)
 }

@@ -2,32 +2,32 @@
 
 use crate::base::{SimDuration, SimTime, Stream};
 use crate::net::SubnetId;
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{
-    Boot, Build, HostRef, Moves, Next, Stage, Word, Workload, WorkloadRef, amounts, values, word,
+    Boot, Build, HostRef, Moves, Next, Stage, Word, Workload, WorkloadRef, amounts, table_word,
+    values,
 };
 use crate::sim::{Death, Life};
 
 /// Those most used come first.
 pub static WORKLOADS: &[Word<Workload>] = &[
-    word(
+    table_word(
         key("boot_storm", Table(&BOOT_STORM), "Many hosts are switched on at once."),
         "Monday morning at nine, or the minute after a power failure: everybody starts, and every machine wants to \
          register its names at the same server.",
-        |build, entry| boot_storm(build, entry.node.table()?),
+        boot_storm,
     ),
-    word(
+    table_word(
         key("churn", Table(&CHURN), "Hosts are switched off and on."),
         "People come and go: machines are shut down over lunch, laptops are closed, batteries run empty.",
-        |build, entry| churn(build, entry.node.table()?),
+        churn,
     ),
-    word(
+    table_word(
         key("roaming", Table(&ROAMING), "Hosts move between subnets."),
         "Laptops are carried from meeting to meeting, and get an address of each subnet they are in.",
-        |build, entry| roaming(build, entry.node.table()?),
+        roaming,
     ),
 ];
 
@@ -89,8 +89,7 @@ fn boot_storm(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         let plan = &mut build.plan.hosts[host.index()];
         if let Boot::ByWorkload(_) = plan.boot {
             let message = format!("`{}` is in a boot storm already", plan.name);
-            let span = table.get("hosts").map(|n| n.span).unwrap_or_default();
-            build.mistake(span, message);
+            build.mistake(table.span("hosts"), message);
             break;
         }
         plan.boot = Boot::ByWorkload(workload);
@@ -162,9 +161,9 @@ fn roaming(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     let hosts = hosts?;
     let stuck = hosts.iter().find(|h| to == [build.plan.hosts[h.index()].subnet]);
     if let (Some(host), Some(node)) = (stuck, table.get("to")) {
-        let name = &build.plan.hosts[host.index()].name;
-        let mistake = Mistake::new(node.span, format!("`{name}` is there already"));
-        build.out.add(mistake.hint("name another subnet too"));
+        let name = build.plan.name_of(*host);
+        let message = format!("`{name}` is there already");
+        build.out.refuse(node.span, message, "name another subnet too");
     }
     let names: Vec<&str> = to.iter().map(|s| build.plan.subnets[s.index()].name.as_str()).collect();
     let (who, between) = (build.words().hosts(&hosts), names.join(", "));
@@ -176,8 +175,8 @@ fn roaming(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
             return Next::default();
         }
         let here = stage.world.host(host.id()).subnet();
-        let all = to.iter().map(|subnet| subnet.id());
-        let elsewhere: Vec<SubnetId> = all.filter(|&subnet| subnet != here).collect();
+        let elsewhere: Vec<SubnetId> =
+            to.iter().copied().filter(|&subnet| subnet != here).collect();
         if !elsewhere.is_empty() {
             let there = elsewhere[stream.below(elsewhere.len() as u64) as usize];
             if let Some(address) = stage.world.net.first_free(there) {

@@ -10,13 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const CIRCLE_MAX: usize = 4;
 
 /// Folders with a larger one, its size, and why it is left.
-const LARGER: [(&str, usize, &str); 4] = [
+const LARGER: [(&str, usize, &str); 3] = [
     ("registry", 5, "a tree, its hives and its watchers hand each other their errors and events"),
-    (
-        "scenario",
-        16,
-        "a plan holds faults, steps and conditions, which are read and done with the plan at hand",
-    ),
     ("sim", 6, "a host holds its services, and they name the world"),
     ("wins", 6, "replication is one machine, written in a file for each of its tasks"),
 ];

@@ -51,6 +51,10 @@ lookup = { host = "desk-n2", name = "NOBODY#20" }
 const EXPECTATIONS: &[(Verdict, &str, &str)] = {
     use Verdict::{Fail, NotJudged, Pass};
     &[
+        // A share of none is there before any host is.
+        (Pass, "always|until = \"1h\"", "registered = { at_least = \"0%\" }"),
+        (Fail, "never|until = \"1s\"", "registered = { at_least = \"0%\" }"),
+        (Fail, "always|until = \"1h\"", "registered = { at_least = \"1%\" }"),
         // When: levels.
         (
             Pass,

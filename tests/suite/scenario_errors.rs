@@ -4,7 +4,7 @@
 //! instead. Tools may read `file:line:column` from the second line.
 
 use proptest::prelude::*;
-use winstorm::scenario::load;
+use winstorm::scenario::{load, load_file};
 
 /// Files that are damaged at random.
 const SHIPPED: [&str; 5] = [
@@ -50,6 +50,25 @@ fn expect(text: &str, overrides: &[&str], expected: &str) {
 #[track_caller]
 fn expect_added(added: &str, expected: &str) {
     expect(&format!("{BASE}{added}"), &[], expected);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_file_without_an_end_is_a_mistake() {
+    let said = |path: &std::path::Path| load_file(path, &[]).expect_err("no plan").to_string();
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("case.toml");
+    for added in [
+        "[[step]]\nat = '1h'\nimport_lmhosts = { server = 'wins-a', file = '/dev/zero' }",
+        "[[step]]\nat = '1h'\nimport_reg = { on = 'wins-a', file = '/dev/zero' }",
+        "host.more = { on = 'office', wins.lmhosts = '/dev/zero' }",
+        "host.more = { on = 'office', registry = '/dev/zero' }",
+    ] {
+        std::fs::write(&path, format!("{BASE}{added}")).expect("written");
+        assert!(said(&path).contains("it is a device or a pipe"), "{}", said(&path));
+    }
+    // The scenario itself may come through a pipe.
+    assert!(said("/dev/zero".as_ref()).contains("no end after 16777216 bytes"));
 }
 
 #[test]

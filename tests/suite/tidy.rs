@@ -3,7 +3,7 @@
 //! The checks read the source as text, line by line, without comments and string literals. Every exception
 //! stands in a table here, with its reason; one that is not needed any more is a failure too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -306,36 +306,69 @@ fn modules_use_only_what_stands_before_them() {
     fail_if_any(&complaints);
 }
 
-/// Folders that are to know no protocol by name, and how many of their files still name which: a protocol
-/// that comes brings a folder and a line of the list, and opens nothing here. The numbers may only fall.
-const STILL_NAMED: [(&str, &str, usize); 8] = [
-    ("explore", "cluster", 1),
-    ("explore", "nameserver", 2),
-    ("explore", "nbt", 1),
-    ("explore", "wins", 1),
-    ("scenario", "cluster", 13),
-    ("scenario", "nameserver", 1),
-    ("scenario", "nbt", 4),
-    ("scenario", "wins", 6),
-];
+/// Folders that know no protocol: one that comes brings a folder and a line of the list, and opens none here.
+const SHARED: [&str; 7] = ["sim", "measure", "scenario", "faults", "story", "explore", "report"];
 
-#[test]
-fn what_all_protocols_share_names_none_of_them() {
-    let protocols = ["nbt", "wins", "cluster", "dhcp", "nameserver"];
-    let mut found: BTreeMap<(String, &str), usize> = BTreeMap::new();
-    for folder in ["sim", "measure", "scenario", "faults", "story", "explore", "report"] {
-        for path in files(&[&format!("src/{folder}")], &[".rs"]) {
-            let text: String = read(&path).lines().map(|line| code(line) + "\n").collect();
-            for protocol in protocols {
-                let names = text.contains(&format!("crate::{protocol}::"));
-                *found.entry((folder.to_string(), protocol)).or_default() += usize::from(names);
+/// The code of a file without its tests, which may use any protocol.
+fn without_tests(path: &Path) -> Vec<String> {
+    let text = if shown(path, "src").contains("tests") { String::new() } else { read(path) };
+    // A literal that goes on in the next line is one line.
+    let text = text.replace("\\\n", "");
+    text.lines().take_while(|line| *line != "mod tests {").map(code).collect()
+}
+
+/// The words that the identifiers of a line are made of, in small letters.
+fn words_in(line: &str) -> Vec<String> {
+    let mut text = String::new();
+    for (before, c) in " ".chars().chain(line.chars()).zip(line.chars()) {
+        text.extend((before.is_lowercase() && c.is_uppercase()).then_some(' '));
+        text.push(if c.is_alphabetic() { c.to_ascii_lowercase() } else { ' ' });
+    }
+    text.split_whitespace().map(str::to_string).collect()
+}
+
+/// Methods that protocols alone define, on types of `scenario`: who calls one needs no import for it.
+fn methods_of_protocols() -> BTreeSet<String> {
+    let (mut brought, mut others) = (BTreeSet::new(), BTreeSet::new());
+    for path in files(&["src"], &[".rs"]) {
+        let (in_world, mut extends) = (module_of(&shown(&path, "src")) == "world", false);
+        for line in without_tests(&path) {
+            if line.starts_with("impl") || line == "}" {
+                let types = ["Plan", "WorldPlan", "Build", "Words", "Stage"];
+                extends = types.iter().any(|name| has_word(&line, name));
+            }
+            let name = line.split_once("fn ").and_then(|(_, rest)| rest.split(['(', '<']).next());
+            let name = name.map(|name| format!(".{name}("));
+            match in_world {
+                true => brought.extend(name.filter(|_| extends && line.contains("pub"))),
+                false => others.extend(name),
             }
         }
     }
-    found.retain(|_, count| *count > 0);
-    let known =
-        STILL_NAMED.map(|(folder, protocol, count)| ((folder.to_string(), protocol), count));
-    assert_eq!(found, BTreeMap::from(known), "where a number fell, write the new one down");
+    &brought - &others
+}
+
+#[test]
+fn what_all_protocols_share_names_none_of_them() {
+    let mut names = vec!["netbt", "clusters", "clustered", "lmhosts"];
+    names.extend(ORDER.iter().filter(|module| root().join(format!("src/{module}/world")).is_dir()));
+    let methods = methods_of_protocols();
+    assert!(names.contains(&"wins") && methods.contains(".nbt_of("), "the check reads nothing");
+    assert_eq!(
+        words_in("own_wins: crate::nbt::ClusterRef").join(" "),
+        "own wins crate nbt cluster ref"
+    );
+    let mut complaints = Vec::new();
+    for path in SHARED.iter().flat_map(|folder| files(&[&format!("src/{folder}")], &[".rs"])) {
+        for line in without_tests(&path) {
+            if words_in(&line).iter().any(|word| names.contains(&word.as_str()))
+                || methods.iter().any(|method| line.contains(method))
+            {
+                complaints.push(format!("{}: {}", shown(&path, "src"), line.trim()));
+            }
+        }
+    }
+    fail_if_any(&complaints);
 }
 
 #[test]

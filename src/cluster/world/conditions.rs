@@ -1,21 +1,22 @@
 //! What must hold of clusters.
 
+use super::grammar::WHICH;
 use super::now::{group_online, name_of, resource, state_of};
 use super::plan::ClusterRef;
 use super::watch::{ClusterWatch, Loss, SiteWatch};
-use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost, only_named};
+use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{GroupId, NodeId, ResourceId, ResourceState};
 use crate::measure::figures::so_many;
 use crate::registry::{Caller, EVERYONE, KeyPath};
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
+use crate::scenario::parameters::Worded;
 use crate::scenario::{
-    Build, Condition, CountRange, HostRef, How, Stretch, View, Word, amounts, grows_within,
-    hosts_by_name, times_within, values, word,
+    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word,
+    values, word,
 };
 use crate::sim::{HostId, Life, What, World};
 
@@ -29,13 +30,11 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "The application that users need is there, on whichever node.",
         |build, entry| group_is_online(build, &entry.node),
     ),
-    word(
+    table_word(
         key("group_owner", Table(&GROUP_OWNER), "A node owns a group."),
         "The node beside the group's name in Cluster Administrator.",
-        |build, entry| {
-            let table = entry.node.table()?;
-            let group = table.get("group")?;
-            let (cluster, group) = build.group_named(group.text()?, group.span)?;
+        |build, table| {
+            let (cluster, group) = build.group_named(table.get("group")?)?;
             let node = build.member(cluster, table.get("node")?)?;
             let words = build.words();
             let owner = words.node(build.plan.cluster(cluster), node);
@@ -46,19 +45,12 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("resource_state", Table(&RESOURCE_STATE), "A resource is in a state."),
         "The word in the column \"State\" of Cluster Administrator.",
-        |build, entry| {
-            let table = entry.node.table()?;
-            let (cluster, id) = resource_of(build, table)??;
-            let wanted = match table.text("state")? {
-                "online" => ResourceState::Online,
-                "failed" => ResourceState::Failed,
-                "online-pending" => ResourceState::OnlinePending,
-                "offline-pending" => ResourceState::OfflinePending,
-                _ => ResourceState::Offline,
-            };
+        |build, table| {
+            let (cluster, id) = build.resource_named(table.get("resource")?)?;
+            let wanted = table.value("state")?;
             let says = format!("{} is {}", build.words().resource(cluster, id), state_word(wanted));
             let state = move |site: &ClusterSite, world: &World| {
                 state_of(id, site, world).unwrap_or(ResourceState::Offline)
@@ -73,18 +65,16 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key(
             "resources_online",
             Table(&RESOURCES_ONLINE),
             "So many resources of a group are online.",
         ),
         "How much of a large group, such as a file server with a thousand shares, is there already.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let range = build.count_range(table, ["at_least", "at_most"], true);
-            let node = table.get("group")?;
-            let (cluster, group) = build.group_named(node.text()?, node.span)?;
+            let (cluster, group) = build.group_named(table.get("group")?)?;
             let there = move |site: &ClusterSite, world: &World| {
                 let owner = site.owner(group).and_then(|owner| site.host(owner));
                 let part = owner.and_then(|host| world.host(host).cluster());
@@ -106,7 +96,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
         "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
         |build, entry| {
-            let cluster = build.cluster_named(only_named(&entry.node), entry.key_span)?;
+            let cluster = build.cluster_named(Some(&entry.node), entry.key_span)?;
             let name = &build.plan.cluster(cluster).name;
             let says = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
@@ -121,7 +111,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
         "At least one node runs and has the quorum: there is a cluster to speak of.",
         |build, entry| {
-            let cluster = build.cluster_named(only_named(&entry.node), entry.key_span)?;
+            let cluster = build.cluster_named(Some(&entry.node), entry.key_span)?;
             let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
             let now = |site: &ClusterSite, world: &World| up(site, world).next().is_some();
             let condition = level(build, cluster, says, now, |_, _| None);
@@ -134,12 +124,11 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "How many nodes Cluster Administrator shows without a red cross.",
         |build, entry| nodes_up(build, entry.node.table()?, entry.key_span),
     ),
-    word(
+    table_word(
         key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
         "If the machine died now, the other one would start the program with the same settings.",
-        |build, entry| {
-            let table = entry.node.table()?;
-            let (cluster, id) = resource_of(build, table)??;
+        |build, table| {
+            let (cluster, id) = build.resource_named(table.get("resource")?)?;
             let key = build.checkpointed_key(cluster, id, table.get("key"))?;
             let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
             let whose = build.words().resource(cluster, id);
@@ -162,16 +151,16 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "Settings that somebody made and that nobody has any more after a failover.",
         |build, entry| lost_changes(build, entry.node.table()?, entry.key_span),
     ),
-    word(
+    table_word(
         key("downtime", Table(&DOWNTIME), "The longest time without a group."),
         "How long users had to do without the application at a stretch.",
-        |build, entry| downtime(build, entry.node.table()?),
+        downtime,
     ),
     word(
         key("no_violation", Either(ANY_CLUSTER), "No rule of a cluster is broken."),
         "Nothing happened that must never happen in a cluster, whatever breaks.",
         |build, entry| {
-            let cluster = build.cluster_named(only_named(&entry.node), entry.key_span)?;
+            let cluster = build.cluster_named(Some(&entry.node), entry.key_span)?;
             Some(no_violation(build, cluster, Vec::new()))
         },
     ),
@@ -179,12 +168,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("violation_only", Either(VIOLATION_ONLY), "None but by these documented faults."),
         "The version has a known bug, and nothing else goes wrong.",
         |build, entry| {
-            let table = entry.node.table();
-            let list = table.map_or(Some(&entry.node), |t| t.get("only"))?;
+            let list = entry.node.or_key("only")?;
             let names: Vec<Option<String>> =
                 list.items().iter().map(|item| documented(build, item)).collect();
-            let cluster = table.and_then(|t| t.get("cluster"));
-            let cluster = build.cluster_named(cluster, entry.key_span)?;
+            let cluster = build.cluster_named(entry.node.keys().get("cluster"), entry.key_span)?;
             let except: Option<Vec<String>> = names.into_iter().collect();
             Some(no_violation(build, cluster, except?))
         },
@@ -193,29 +180,11 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("violation_seen", Either(SEEN), SEEN_DOC),
         "The known bug shows, as its Knowledge Base article says.",
         |build, entry| {
-            let (by, cluster) = match entry.node.table() {
-                Some(table) => (table.get("by")?, table.get("cluster")),
-                None => (&entry.node, None),
-            };
-            let quirk = documented(build, by)?;
-            let cluster = build.cluster_named(cluster, entry.key_span)?;
+            let quirk = documented(build, entry.node.or_key("by")?)?;
+            let cluster = build.cluster_named(entry.node.keys().get("cluster"), entry.key_span)?;
             let name = &build.plan.cluster(cluster).name;
             let says = format!("{quirk} breaks a rule of cluster {name}");
-            let fact = Expected(cluster, vec![quirk.clone()]);
-            let condition = stretch(
-                build,
-                cluster,
-                says,
-                |holds| holds,
-                move |seen, within| {
-                    let mut breaches = seen.breaches(within);
-                    match breaches.find(|breach| breach.quirk == Some(quirk.as_str())) {
-                        Some(breach) => (true, breach.text()),
-                        None => (false, during("nothing of the kind", within)),
-                    }
-                },
-            );
-            Some(condition.tells(fact))
+            Some(breach(build, cluster, says, vec![quirk], true))
         },
     ),
 ];
@@ -248,11 +217,7 @@ static RESOURCE_STATE: Spec = spec(
     "a state of a resource",
     &[
         must("resource", Ref("resource"), "The resource."),
-        must(
-            "state",
-            Word(&["online", "offline", "failed", "online-pending", "offline-pending"]),
-            "The state.",
-        ),
+        must("state", ResourceState::KIND, "The state."),
     ],
 );
 static RESOURCES_ONLINE: Spec = spec(
@@ -266,7 +231,7 @@ static RESOURCES_ONLINE: Spec = spec(
 static NODES_UP: Spec = spec(
     "nodes that are up",
     &[
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
+        WHICH,
         key("nodes", Hosts, "These at least."),
         key("at_least", Number(0, 64), "Not fewer."),
         key("at_most", Number(0, 64), "Not more."),
@@ -283,7 +248,7 @@ static LOST_CHANGES: Spec = spec(
     "lost changes",
     &[
         key("resource", Ref("resource"), "Of this resource's keys. Default: of all."),
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
+        WHICH,
         key("at_least", Number(0, 1_000_000_000), "Not fewer."),
         key("at_most", Number(0, 1_000_000_000), "Not more."),
     ],
@@ -298,17 +263,11 @@ static DOWNTIME: Spec = spec(
 );
 static VIOLATIONS: Spec = spec(
     "rules that hold",
-    &[
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
-        must("only", List(&Text), "Documented faults that may break them, such as Q289863."),
-    ],
+    &[WHICH, must("only", List(&Text), "Documented faults that may break them, such as Q289863.")],
 );
 static VIOLATION: Spec = spec(
     "a rule that was broken",
-    &[
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
-        must("by", Text, "The documented fault that broke it, such as Q289863."),
-    ],
+    &[WHICH, must("by", Text, "The documented fault that broke it, such as Q289863.")],
 );
 
 /// Something of a cluster that is true or false at every moment.
@@ -359,18 +318,12 @@ fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
     format!("{what} from {from} to {until}")
 }
 
-/// The resource that a table names. The outer `None`: a mistake.
-fn resource_of(build: &mut Build<'_>, table: &Table) -> Option<Option<(ClusterRef, ResourceId)>> {
-    let Some(node) = table.get("resource") else { return Some(None) };
-    Some(Some(build.resource_named(node.text()?, node.span)?))
-}
-
 /// The number of the article that documents a fault.
 fn documented(build: &mut Build<'_>, node: &Node) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
-        let mistake = Mistake::new(node.span, format!("`{text}` is no documented fault"));
-        build.out.add(mistake.hint("write the number of its article: \"Q289863\""));
+        let message = format!("`{text}` is no documented fault");
+        build.out.refuse(node.span, message, "write the number of its article: \"Q289863\"");
         return None;
     }
     Some(text.to_string())
@@ -392,23 +345,8 @@ fn state_word(state: ResourceState) -> &'static str {
 }
 
 fn group_is_online(build: &mut Build<'_>, node: &Node) -> Option<Condition> {
-    let table = node.table();
-    let list = table.map_or(Some(node), |t| t.get("group"))?;
-    let mut found: Option<(ClusterRef, Vec<GroupId>)> = None;
-    for item in list.items() {
-        let (cluster, group) = build.group_named(item.text()?, item.span)?;
-        let (first, groups) = found.get_or_insert((cluster, Vec::new()));
-        if *first != cluster {
-            build.mistake(item.span, "these are groups of more than one cluster");
-            return None;
-        }
-        groups.push(group);
-    }
-    if found.is_none() {
-        build.mistake(list.span, "this names no group");
-    }
-    let (cluster, groups) = found?;
-    let on = match table.and_then(|t| t.get("on")) {
+    let (cluster, groups) = build.all_named("group", node.or_key("group")?, Build::group_named)?;
+    let on = match node.keys().get("on") {
         Some(node) => Some(build.member(cluster, node)?),
         None => None,
     };
@@ -467,8 +405,7 @@ fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Conditio
     let nodes = table.get("nodes");
     let range = build.count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
-        let mistake = Mistake::new(span, "nothing is said about the nodes");
-        build.out.add(mistake.hint("add nodes, at_least or at_most"));
+        build.out.refuse(span, "nothing is said about the nodes", "add nodes, at_least or at_most");
     }
     let (cluster, nodes) = match nodes {
         Some(node) => {
@@ -482,10 +419,7 @@ fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Conditio
     let plan = build.plan.cluster(cluster);
     let who = match nodes.is_empty() {
         true => amounts::limits(range, "node"),
-        false => {
-            let names = nodes.iter().map(|n| build.words().node(plan, *n).to_string());
-            names.collect::<Vec<_>>().join(", ")
-        }
+        false => build.words().nodes(plan, &nodes),
     };
     let says = format!("{who} up in cluster {}", plan.name);
     let now = move |site: &ClusterSite, world: &World| {
@@ -524,7 +458,7 @@ fn checkpoint_equals(
 }
 
 fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
-    let found = resource_of(build, table)?;
+    let found = table.get("resource").map_or(Some(None), |n| build.resource_named(n).map(Some))?;
     let range = build.count_range(table, ["at_least", "at_most"], true);
     let (cluster, id) = match found {
         Some((cluster, id)) => (cluster, Some(id)),
@@ -534,8 +468,7 @@ fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Cond
     let of = id.map_or_else(name, |id| build.words().resource(cluster, id));
     let many = amounts::limits(range, "change");
     let says = format!("{many} of checkpointed keys of {of} are lost");
-    let CountRange { at_least, at_most } = range;
-    let is_final = move |holds| grows_within(holds, at_least.is_some(), at_most.is_some());
+    let is_final = move |holds| range.is_final(holds);
     Some(stretch(build, cluster, says, is_final, move |seen, within| {
         let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
         let mut losses = seen.lost(id, within);
@@ -551,29 +484,21 @@ fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Cond
 
 fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let node = table.get("group")?;
-    let found = build.group_named(node.text()?, node.span);
-    let limit = |key| table.parse(key, values::duration);
-    let (at_least, at_most): (Option<SimDuration>, Option<SimDuration>) =
-        (limit("at_least"), limit("at_most"));
-    if table.get("at_least").is_none() && table.get("at_most").is_none() {
-        let mistake = Mistake::new(node.span, "a downtime needs a limit");
-        build.out.add(mistake.hint("add at_most or at_least"));
-    }
+    let found = build.group_named(node);
+    let range = build.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
-    let (who, long) = (build.words().group(cluster, group), times_within(at_least, at_most));
-    let is_final = move |holds| grows_within(holds, at_least.is_some(), at_most.is_some());
+    let (who, long) = (build.words().group(cluster, group), range.in_words(", ", amounts::time));
+    let is_final = move |holds| range.is_final(holds);
     let says = format!("{who} is away for {long}");
     let mut condition = stretch(build, cluster, says, is_final, move |seen, within| {
         let absence = seen.longest_absence(group, within);
         let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let good =
-            at_least.is_none_or(|low| longest >= low) && at_most.is_none_or(|high| longest <= high);
         let why = absence.map_or(String::new(), |(_, absence)| {
             let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
             let gave_up: String = gave_up.collect();
             format!(": since {}: {}{gave_up}", absence.from, absence.why)
         });
-        (good, during(&format!("not online for {longest} at most"), within) + &why)
+        (range.holds(longest), during(&format!("not online for {longest} at most"), within) + &why)
     });
     if let How::Stretch(stretch) = &mut condition.how {
         stretch.open = Box::new(move |view| {
@@ -589,20 +514,23 @@ fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> 
     let name = &build.plan.cluster(cluster).name;
     let but = if except.is_empty() { "" } else { " but by " };
     let says = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
-    let fact = Expected(cluster, except.clone());
-    let condition = stretch(
-        build,
-        cluster,
-        says,
-        |holds| !holds,
-        move |seen, within| {
-            let is_other =
-                |quirk: Option<&str>| quirk.is_none_or(|q| !except.iter().any(|e| e == q));
-            match seen.breaches(within).find(|breach| is_other(breach.quirk)) {
-                Some(breach) => (false, breach.text()),
-                None => (true, during("nothing broken", within)),
-            }
-        },
-    );
+    breach(build, cluster, says, except, false)
+}
+
+/// A rule is broken by one of these documented faults, if that is `wanted`; else none is by anything else.
+fn breach(
+    build: &Build<'_>,
+    of: ClusterRef,
+    says: String,
+    by: Vec<String>,
+    wanted: bool,
+) -> Condition {
+    let (fact, is_final) = (Expected(of, by.clone()), move |holds| holds == wanted);
+    let none = if wanted { "nothing of the kind" } else { "nothing broken" };
+    let condition = stretch(build, of, says, is_final, move |seen, within| {
+        let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
+        let found = seen.breaches(within).find(|breach| is_listed(breach.quirk) == wanted);
+        found.map_or_else(|| (!wanted, during(none, within)), |breach| (wanted, breach.text()))
+    });
     condition.tells(fact)
 }

@@ -2,14 +2,16 @@
 //! values in the cluster registry.
 
 use super::ClusterWorld;
+use super::grammar::WHICH;
 use super::now::{member, service};
 use super::plan::ClusterRef;
+use super::reading::resources::{PROPERTIES, plain_kind};
 use super::steps::{THROUGH, ask, request, through};
 use crate::cluster::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
 use crate::registry::Value as Data;
-use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Span, Table, Value};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, data, key, must, spec};
@@ -83,7 +85,7 @@ static CREATE_SHARES_KEYS: Spec = spec(
 static CLUSTER_REGISTRY_KEYS: Spec = spec(
     "a change of the cluster registry",
     &[
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
+        WHICH,
         must("key", Text, "The key, relative to HKLM\\Cluster."),
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "The data. Default: the value is deleted."),
@@ -129,7 +131,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
     let (cluster, object, what, known): (_, _, _, Vec<&str>) =
         match (table.get("resource"), table.get("group")) {
             (Some(node), None) => {
-                let (cluster, resource) = build.resource_named(node.text()?, node.span)?;
+                let (cluster, resource) = build.resource_named(node)?;
                 let kind = build.plan.cluster(cluster).kind(resource);
                 let mut known = RESOURCE_PROPERTIES.to_vec();
                 if matches!(kind, ResourceKind::IpAddress { .. }) {
@@ -138,12 +140,12 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
                 (cluster, Object::Resource(resource), "resource", known)
             }
             (None, Some(node)) => {
-                let (cluster, group) = build.group_named(node.text()?, node.span)?;
+                let (cluster, group) = build.group_named(node)?;
                 (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
             }
             _ => {
-                let mistake = Mistake::new(span, "a property belongs to one thing");
-                build.out.add(mistake.hint("write `resource` or `group`"));
+                let message = "a property belongs to one thing";
+                build.out.refuse(span, message, "write `resource` or `group`");
                 return None;
             }
         };
@@ -151,8 +153,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {
         let mistake = Mistake::new(name.span, format!("a {what} has no property `{property}`"));
-        let mistake = mistake.suggest(nearest(&property, known.iter().copied()));
-        build.out.add(mistake.note(format!("properties: {}", known.join(", "))));
+        build.out.add(mistake.among(&property, "properties", &known));
     }
     let data = match table.get("value").map(|n| &n.value) {
         Some(Value::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
@@ -165,9 +166,9 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         _ => None,
     };
     let Some(data) = data else {
-        let span = table.get("value").map_or(name.span, |n| n.span);
-        let mistake = Mistake::new(span, format!("`{property}` needs a value"));
-        build.out.add(mistake.hint("write a number, a text or a list of texts"));
+        let span = table.span_or("value", name.span);
+        let message = format!("`{property}` needs a value");
+        build.out.refuse(span, message, "write a number, a text or a list of texts");
         return None;
     };
     let whose = match object {
@@ -215,8 +216,8 @@ fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<
                 Data::Binary(bytes) => DbData::Bytes(bytes.to_vec()),
                 _ => {
                     let message = "the cluster registry has no such kind of value";
-                    let mistake = Mistake::new(node.span, message);
-                    build.out.add(mistake.hint("write a number, a text, a list or { hex = .. }"));
+                    let hint = "write a number, a text, a list or { hex = .. }";
+                    build.out.refuse(node.span, message, hint);
                     return None;
                 }
             };
@@ -233,23 +234,18 @@ fn place_of(
     build: &mut Build<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, GroupId, Option<Vec<ResourceId>>)> {
-    let node = table.get("group")?;
-    let (cluster, group) = build.group_named(node.text()?, node.span)?;
-    let mut found = Vec::new();
-    for node in table.items("depends_on") {
-        let Some(text) = node.text() else { return Some((cluster, group, None)) };
-        let Some((other, resource)) = build.resource_named(text, node.span) else {
-            return Some((cluster, group, None));
-        };
+    let (cluster, group) = build.group_named(table.get("group")?)?;
+    let found = table.items("depends_on").iter().map(|node| {
+        let (text, (other, resource)) = (node.text()?, build.resource_named(node)?);
         let config = &build.plan.cluster(other).config;
         if other != cluster || config.resources[usize::from(resource.0)].group != group {
-            let mistake = Mistake::new(node.span, format!("`{text}` is in another group"));
-            build.out.add(mistake.hint("dependencies stay within a group (Q171791)"));
-            return Some((cluster, group, None));
+            let message = format!("`{text}` is in another group");
+            build.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
+            return None;
         }
-        found.push(resource);
-    }
-    Some((cluster, group, Some(found)))
+        Some(resource)
+    });
+    Some((cluster, group, found.collect()))
 }
 
 /// A share of NT 4.0 depends on a network name (Q171791).
@@ -264,50 +260,33 @@ fn share_needs_a_name(
     let is_name = |on: &ResourceId| matches!(plan.kind(*on), ResourceKind::NetworkName { .. });
     let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
     if nt40 && !depends_on.iter().any(is_name) {
-        let span = table.get("depends_on").map_or(span, |node| node.span);
-        let mistake = Mistake::new(span, "a file share depends on no network name");
-        build.out.add(mistake.hint("NT 4.0 demands one (Q171791): add it to `depends_on`"));
+        let span = table.span_or("depends_on", span);
+        let message = "a file share depends on no network name";
+        build.out.refuse(span, message, "NT 4.0 demands one (Q171791): add it to `depends_on`");
     }
 }
 
 fn create_resource(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
     let (cluster, group, depends_on) = place_of(build, table)?;
     let word = table.text("type")?;
-    let needed: &[&str] = match word {
-        "generic-service" => &["service"],
-        "generic-application" => &["command"],
-        _ => &["share", "path"],
-    };
+    let (_, needed, _) = PROPERTIES.iter().find(|(name, ..)| *name == word)?;
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
         build.mistake(span, format!("a {word} needs the key `{key}`"));
     }
-    let text = |key: &str| table.text(key).map(str::to_string);
-    let kind = match word {
-        "generic-service" => {
-            ResourceKind::GenericService { service: text("service")?, use_network_name: false }
-        }
-        "generic-application" => ResourceKind::GenericApplication {
-            command_line: text("command")?,
-            use_network_name: false,
-        },
-        _ => ResourceKind::FileShare { share: text("share")?, path: text("path")? },
-    };
+    let kind =
+        plain_kind(word, table).filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
     if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
         share_needs_a_name(build, cluster, on, table, span);
     }
-    if let (ResourceKind::GenericService { service, .. }, Some(node)) =
-        (&kind, table.get("service"))
-    {
+    if let ResourceKind::GenericService { service, .. } = &kind {
         let hosts = build.plan.cluster(cluster).hosts.clone();
-        let _ = hosts.into_iter().all(|host| build.has_program(host, service, node.span));
+        build.have_program(&hosts, service, table.span("service"));
     }
-    let name = text("resource")?;
+    let name = table.text("resource")?;
     let config = &build.plan.cluster(cluster).config;
-    if let (true, Some(node)) =
-        (config.resources.iter().any(|r| r.name == name), table.get("resource"))
-    {
-        let mistake = Mistake::new(node.span, format!("there is a resource `{name}` already"));
-        build.out.add(mistake.hint("error 5010"));
+    if config.resources.iter().any(|r| r.name == name) {
+        let message = format!("there is a resource `{name}` already");
+        build.out.refuse(table.span("resource"), message, "error 5010");
     }
     Some(create(build, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
 }
@@ -320,8 +299,8 @@ fn create_shares(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Ste
     let share = table.text("share").unwrap_or("share-{n}");
     let count = table.count("count")?;
     if let (true, Some(node)) = (count > 1 && !share.contains("{n}"), table.get("share")) {
-        let mistake = Mistake::new(node.span, format!("{count} shares would be called `{share}`"));
-        build.out.add(mistake.hint("use {n} in it"));
+        let message = format!("{count} shares would be called `{share}`");
+        build.out.refuse(node.span, message, "use {n} in it");
     }
     let list = (1..=count).map(|n| {
         let fill = |text: &str| text.replace("{n}", &n.to_string());

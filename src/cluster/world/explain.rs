@@ -49,7 +49,7 @@ pub(super) fn groups(words: &Words<'_>) -> Vec<Row> {
                 config.resources.iter().filter(|r| r.group == id).collect();
             let mut policy = Vec::new();
             if !group.preferred_owners.is_empty() {
-                policy.push(format!("prefers {}", nodes(words, cluster, &group.preferred_owners)));
+                policy.push(format!("prefers {}", words.nodes(cluster, &group.preferred_owners)));
             }
             policy.push(match group.failback {
                 Failback::Prevent => "never goes back".to_string(),
@@ -107,11 +107,6 @@ fn disks(cluster: &ClusterPlan) -> Option<String> {
     (!texts.is_empty()).then(|| format!("disks {}", texts.join(", ")))
 }
 
-fn nodes(words: &Words<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
-    let name = |id: &NodeId| words.node(cluster, *id);
-    ids.iter().map(name).collect::<Vec<_>>().join(", ")
-}
-
 fn one_resource(words: &Words<'_>, cluster: &ClusterPlan, resource: &ResourceConfig) -> String {
     let config = &cluster.config;
     let mut text = format!("{}: {}", resource.name, kind(config, &resource.kind));
@@ -121,7 +116,7 @@ fn one_resource(words: &Words<'_>, cluster: &ClusterPlan, resource: &ResourceCon
         text.push_str(&format!("; after {}", names.join(", ")));
     }
     if !resource.possible_owners.is_empty() {
-        text.push_str(&format!("; only on {}", nodes(words, cluster, &resource.possible_owners)));
+        text.push_str(&format!("; only on {}", words.nodes(cluster, &resource.possible_owners)));
     }
     let profile = &config.profile;
     let threshold = resource.restart_threshold.unwrap_or(profile.restart_threshold);
@@ -183,6 +178,10 @@ impl Words<'_> {
     pub(crate) fn node(&self, cluster: &ClusterPlan, node: NodeId) -> &str {
         let place = usize::from(node.0).wrapping_sub(1);
         cluster.hosts.get(place).map_or("?", |host| self.host(*host))
+    }
+
+    pub(crate) fn nodes(&self, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
+        Vec::from_iter(ids.iter().map(|id| self.node(cluster, *id))).join(", ")
     }
 
     pub(crate) fn quorum_of(&self, cluster: ClusterRef) -> String {

@@ -2,15 +2,15 @@
 
 use super::now::owner_of;
 use super::plan::ClusterRef;
-use super::{ANY_CLUSTER, ClusterWorld, only_named};
+use super::{ANY_CLUSTER, ClusterWorld};
 use crate::base::{ActorId, Odds};
-use crate::cluster::DiskId;
 use crate::net::{Impairment, RuleEffect, RuleScope};
 use crate::scenario::document::Node;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
-    Build, Choose, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word, off_already, word,
+    Build, Choose, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word, off_already,
+    table_word, word,
 };
 use crate::sim::Life;
 use crate::sim::shared::{BusFault, Initiator, MediaError, Signature};
@@ -32,7 +32,7 @@ pub static FAULTS: &[Word<Fault>] = &[
         "A SCSI adapter resets the shared bus, as it does after an error: all reservations of disks are gone, and \
          whoever owned one has to take it again before another does.",
         |build, entry| {
-            let site = build.cluster_named(only_named(&entry.node), entry.key_span)?.index();
+            let site = build.cluster_named(Some(&entry.node), entry.key_span)?.index();
             let says = format!("the bus of {} is reset", build.plan.clusters()[site].name);
             let fault = Fault::new(says, move |_, stage| {
                 let mut hosts = stage.world.clusters()[site].spec().hosts.iter();
@@ -83,11 +83,10 @@ pub static FAULTS: &[Word<Fault>] = &[
             })
         },
     ),
-    word(
+    table_word(
         key("disk_slow", Table(&SLOWER), "Operations on shared disks take longer."),
         "The array rebuilds itself after a disk was replaced, or a backup reads all of it.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
             let says = format!("takes {factor} times as long");
             disks(build, table.get("disk")?, ("slow", &says), move |disk, begins| {
@@ -112,7 +111,7 @@ pub static FAULTS: &[Word<Fault>] = &[
         "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and takes with it what \
          it had started.",
         |build, entry| {
-            let (cluster, id) = build.resource_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.resource_named(&entry.node)?;
             let resource = build.words().resource(cluster, id);
             let says = format!("the resource monitor of {resource} dies");
             let fault = Fault::new(says, move |hit, stage| {
@@ -153,10 +152,8 @@ static SLOWER: Spec = spec(
 const ADAPTER: &str = "adapter";
 
 fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
-    let table = node.table();
-    let named = table.map_or(Some(node), |t| t.get("network"))?;
-    let (cluster, network) = build.network_named(named.text()?, named.span)?;
-    let nodes = match table.and_then(|t| t.get("nodes")) {
+    let (cluster, network) = build.network_named(node.or_key("network")?)?;
+    let nodes = match node.keys().get("nodes") {
         Some(node) => {
             let (other, nodes) = build.node_target(node)?;
             if other != cluster {
@@ -169,12 +166,11 @@ fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
             HostTarget { hosts, choose: Choose::All }
         }
     };
-    let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) =
-        match table.and_then(|t| t.text("way")) {
-            Some("out") => ("is not heard, but hears", Some(RuleScope::Sent)),
-            Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
-            _ => ("neither sends nor hears", None),
-        };
+    let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match node.keys().text("way") {
+        Some("out") => ("is not heard, but hears", Some(RuleScope::Sent)),
+        Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
+        _ => ("neither sends nor hears", None),
+    };
     let plan = build.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;
     let says = format!("{} {is} on network {name}", build.words().target(&nodes));
@@ -228,20 +224,7 @@ fn disks(
     (what, says): (&'static str, &str),
     fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
-    let mut found: Option<(ClusterRef, Vec<DiskId>)> = None;
-    for item in node.items() {
-        let (cluster, disk) = build.disk_named(item.text()?, item.span)?;
-        let (first, disks) = found.get_or_insert((cluster, Vec::new()));
-        if *first != cluster {
-            build.mistake(item.span, "these are disks of more than one cluster");
-            return None;
-        }
-        disks.push(disk);
-    }
-    if found.is_none() {
-        build.mistake(node.span, "this names no disk");
-    }
-    let (cluster, disks) = found?;
+    let (cluster, disks) = build.all_named("disk", node, Build::disk_named)?;
     let says = format!("{} {says}", build.words().disks(cluster, &disks));
     // A disk is nobody's: what lasts of it is counted at the first node.
     let first = *build.plan.cluster(cluster).hosts.first()?;

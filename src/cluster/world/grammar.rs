@@ -1,9 +1,11 @@
 //! The keys of clusters: nodes, networks, disks, groups, resources, and what their version does.
 
 use super::words::PARAMETERS;
+use crate::cluster::{NetworkRole, RestartAction};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Brought, Key, Spec, key, must, spec};
 use crate::scenario::language::DISK_PARAMETERS;
+use crate::scenario::parameters::Worded;
 use crate::wins::world::words::SERVER;
 
 /// Versions a cluster can behave like.
@@ -11,9 +13,8 @@ pub const CLUSTER_PROFILES: &[&str] = &[
     "nt40", "nt40-sp3", "nt40-sp4", "nt40-sp5", "nt40-sp6", "w2k", "w2k-sp0", "w2k-sp1", "w2k-sp2",
     "w2k-sp3", "w2k-sp4", "w2k3", "w2k3-sp0", "w2k3-sp1", "w2k3-sp2",
 ];
-const ROLES: &[&str] = &["internal", "client", "all", "none"];
 /// Switches of the cluster service that stand alone (KB 258078).
-pub const SWITCHES: &[&str] = &["fixquorum", "noquorumlogging", "resetquorumlog"];
+pub const SWITCHES: [&str; 3] = ["fixquorum", "noquorumlogging", "resetquorumlog"];
 /// What a resource can be. `dns` is known so that it can be refused with its reason.
 const TYPES: &[&str] = &[
     "physical-disk",
@@ -45,7 +46,11 @@ static CLUSTER: Spec = Spec {
         "a cluster",
         &[
             must("nodes", Hosts, "The hosts that are its nodes, in order: the first is node 1."),
-            must("networks", Named("network", &Word(ROLES)), "Subnets, and what each may carry."),
+            must(
+                "networks",
+                Named("network", &NetworkRole::KIND),
+                "Subnets, and what each may carry.",
+            ),
             must(
                 "quorum",
                 Text,
@@ -67,7 +72,7 @@ static CLUSTER: Spec = Spec {
             key("starts_after", Range, "From boot to the start of the service. Default 5s."),
             key(
                 "switches",
-                List(&Word(SWITCHES)),
+                List(&Word(&SWITCHES)),
                 "What the service is started with. Default none.",
             ),
             key("force_quorum", Hosts, "Nodes of a forced majority node set. Default none."),
@@ -117,11 +122,7 @@ pub const RESOURCE_KEYS: &[Key] = &[
     key("looks_alive", Interval, "Between two cheap polls. Default: the cluster's."),
     key("is_alive", Interval, "Between two thorough polls. Default: the cluster's."),
     key("pending_timeout", Interval, "Longest silence on its way. Default: the cluster's."),
-    key(
-        "restart",
-        Word(&["never", "alone", "affect-group"]),
-        "What follows when it fails. Default affect-group.",
-    ),
+    key("restart", RestartAction::KIND, "What follows when it fails. Default affect-group."),
     key("restart_threshold", Number(0, 1_000_000), "Restarts in a period. Default: the cluster's."),
     key("restart_period", Duration, "That period. Default: the cluster's."),
     key("separate_monitor", Switch, "Whether it has a resource monitor of its own. Default false."),
@@ -149,3 +150,7 @@ pub const RESOURCE_PROPERTIES: &[Key] = &[
 
 pub(super) static RESOURCE: Spec =
     Spec { more: RESOURCE_PROPERTIES, ..spec("a resource", RESOURCE_KEYS) };
+
+/// The key of a word that names its cluster.
+pub(super) const WHICH: Key =
+    key("cluster", Ref("cluster"), "Which cluster. Default: the only one.");

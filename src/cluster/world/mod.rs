@@ -33,7 +33,6 @@ pub use site::{ClusterSite, ClusterSpec};
 
 use crate::measure::Heading;
 use crate::protocols::Protocol;
-use crate::scenario::document::Node;
 use crate::scenario::grammar::Kind;
 use crate::scenario::{Ruling, Watching};
 
@@ -53,6 +52,19 @@ pub(crate) static CLUSTER: Protocol = Protocol {
             breaches: &measures::BREACHES,
         }),
     },
+    other_words: &[
+        (&["owner"], &["group_owner"]),
+        (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
+        (&["offline", "take_offline"], &["offline_group"]),
+        (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
+        (&["witness", "quorum_disk"], &["quorum"]),
+        (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
+        (&["kind"], &["type"]),
+        (&["type"], &["kind", "node_type"]),
+        (&["node", "nodetype", "mode"], &["node_type"]),
+        (&["disks", "storage", "volumes", "volume"], &["disk"]),
+        (&["failover", "move"], &["move_group", "roam", "roaming"]),
+    ],
     setup: Some(&scenario::ClusterSetup),
     checks: &[|build| build.idle_at_clusters()],
     ..Protocol::NOTHING
@@ -63,8 +75,3 @@ pub(crate) static REPAIRS: Protocol = Protocol { steps: repairs::STEPS, ..Protoc
 
 /// The cluster that a switch or a name stands for.
 const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];
-
-/// The name a value gives; a switch gives none.
-fn only_named(node: &Node) -> Option<&Node> {
-    Some(node).filter(|node| node.text().is_some())
-}

@@ -5,9 +5,10 @@
 //! something at that moment (the owner of the quorum, of a group) is left to the run: see
 //! [`Choose`](crate::scenario::Choose).
 
-use crate::base::SimDuration;
+use crate::base::{SimDuration, index_type};
 use crate::cluster::{ClusterConfig, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
-use crate::scenario::{Changed, DurationRange, HostRef, SubnetRef, WorldPlan, index_type};
+use crate::net::SubnetId;
+use crate::scenario::{Changed, DurationRange, HostRef, WorldPlan};
 use crate::sim::disk::DiskParams;
 use crate::wins::world::plan::WinsPlan;
 use crate::wire::{NetbiosName, Suffix};
@@ -28,7 +29,7 @@ pub struct ClusterPlan {
     /// The hosts that are its nodes, by number less one.
     pub hosts: Vec<HostRef>,
     /// The subnets that are its networks, by number.
-    pub subnets: Vec<SubnetRef>,
+    pub subnets: Vec<SubnetId>,
     /// Its disks, by number: what the configuration does not say of them.
     pub disks: Vec<SharedDiskPlan>,
     /// From the end of a node's boot to the start of its cluster service.

@@ -1,19 +1,19 @@
 //! What is done to the services, files and disks of a cluster, past the cluster itself.
 
 use super::explain::start_switches;
-use super::grammar::SWITCHES;
+use super::grammar::{SWITCHES, WHICH};
 use super::now::service;
 use super::plan::ClusterRef;
-use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, only_named};
-use crate::cluster::{ClusterNode, DiskId, QuorumKind, ResourceId, StartSwitches};
+use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
+use crate::cluster::{ClusterNode, DiskId, ResourceId};
 use crate::registry::KeyPath;
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Entry, Node, Table};
+use crate::scenario::document::{Entry, Node};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
     Build, Choose, DurationRange, HostRef, HostTarget, NODES, Stage, Step, Word, amounts, away,
-    values, word,
+    table_word, values, word,
 };
 use crate::sim::World;
 use crate::sim::shared::{SharedBus, SharedDiskSpec, Signature};
@@ -54,9 +54,8 @@ pub static STEPS: &[Word<Step>] = &[
         key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
         "The machine is so busy that its cluster service gets no time: to the others it looks dead.",
         |build, entry| {
-            let table = entry.node.table();
-            let (_, nodes) = nodes_of(build, table.map_or(Some(&entry.node), |t| t.get("on"))?)?;
-            let lasts: Option<DurationRange> = table.and_then(|t| t.parse("lasts", values::range));
+            let (_, nodes) = nodes_of(build, entry.node.or_key("on")?)?;
+            let lasts = entry.node.keys().parse("lasts", values::range);
             let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
             let how = format!("hangs {long}");
             Some(at_services(build, nodes, &how, runs_not, move |host, stage| {
@@ -76,7 +75,7 @@ pub static STEPS: &[Word<Step>] = &[
          anew with the old one is let in nowhere (Q317232).",
         |build, entry| {
             let node = &entry.node;
-            let cluster = build.cluster_named(only_named(node), node.span)?;
+            let cluster = build.cluster_named(Some(node), node.span)?;
             let name = &build.plan.cluster(cluster).name;
             let says = format!("the account of the services of {name} gets a new password");
             Some(Step::new(says, move |stage| stage.world.change_password(cluster.index())))
@@ -114,7 +113,7 @@ pub static STEPS: &[Word<Step>] = &[
         "A shared disk has died and a new one is in its place. The cluster knows disks by their signatures, and \
          does not know this one (Q243195).",
         |build, entry| {
-            let (cluster, disk) = build.disk_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, disk) = build.disk_named(&entry.node)?;
             let says =
                 format!("{} is replaced by a new one", build.words().disks(cluster, &[disk]));
             let place = usize::from(disk.0);
@@ -133,21 +132,12 @@ pub static STEPS: &[Word<Step>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
         "An administrator writes the old signature onto the new disk with dumpcfg, so that the cluster knows it.",
-        |build, entry| {
-            let table = entry.node.table()?;
-            let node = table.get("disk")?;
-            let (cluster, disk) = build.disk_named(node.text()?, node.span)?;
-            let node = table.get("signature")?;
-            let text = node.text()?;
-            let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
-            let Some(signature) = u32::from_str_radix(text, 16).ok().filter(|_| digits) else {
-                let mistake = Mistake::new(node.span, format!("`{text}` is no signature"));
-                build.out.add(mistake.hint("write eight hexadecimal digits: \"1A2B3C4D\""));
-                return None;
-            };
+        |build, table| {
+            let (cluster, disk) = build.disk_named(table.get("disk")?)?;
+            let signature = build.signature_in(table.get("signature")?)?;
             let whose = build.words().disks(cluster, &[disk]);
             let says = format!("{whose} gets the signature {signature:08X}");
             Some(Step::new(says, move |stage| {
@@ -173,7 +163,7 @@ static START: Spec = spec(
     "a start of the cluster service",
     &[
         must("on", Hosts, NODES),
-        key("switches", List(&Word(SWITCHES)), "What it is started with. Default none."),
+        key("switches", List(&Word(&SWITCHES)), "What it is started with. Default none."),
         key("force_quorum", Hosts, "Nodes of a forced majority node set."),
     ],
 );
@@ -189,7 +179,7 @@ static FILE: Spec = spec(
             Text,
             "quorum-log, hive-checkpoint, checkpoint, clusdb, or a path such as Q:\\MSCS\\x.",
         ),
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
+        WHICH,
         key("resource", Ref("resource"), "Of a checkpoint: whose."),
         key("key", Text, "Of a checkpoint: which key. Default: all of the resource's."),
         key("on", Hosts, "Of clusdb: on which nodes. Default: all."),
@@ -237,19 +227,8 @@ fn at_services(
 }
 
 fn start_service(build: &mut Build<'_>, node: &Node) -> Option<Step> {
-    let none = Table::default();
-    let table = node.table();
-    let (cluster, nodes) = nodes_of(build, table.map_or(Some(node), |t| t.get("on"))?)?;
-    let table = table.unwrap_or(&none);
-    let mut switches: StartSwitches = Build::switches_of(table.items("switches"));
-    if let Some(node) = table.get("force_quorum") {
-        let plan = build.plan.cluster(cluster).clone();
-        switches.force_quorum = Some(build.node_set(&plan, node));
-        if plan.config.quorum != QuorumKind::MajorityNodeSet {
-            let mistake = Mistake::new(node.span, "only a majority node set is forced");
-            build.out.add(mistake.hint("a disk quorum has fixquorum (KB 258078)"));
-        }
-    }
+    let (cluster, nodes) = nodes_of(build, node.or_key("on")?)?;
+    let switches = build.start_switches(&build.plan.cluster(cluster).clone(), node.keys());
     let with = start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
     let why_not = |host, world: &World| {
@@ -272,11 +251,10 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
     let text = node.text()?;
     if text == "checkpoint" {
         let Some(of) = table.get("resource") else {
-            let mistake = Mistake::new(node.span, "whose checkpoint?");
-            build.out.add(mistake.hint("add `resource`"));
+            build.out.refuse(node.span, "whose checkpoint?", "add `resource`");
             return None;
         };
-        let (cluster, resource) = build.resource_named(of.text()?, of.span)?;
+        let (cluster, resource) = build.resource_named(of)?;
         let key = build.checkpointed_key(cluster, resource, table.get("key"))?;
         let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
         let whose = build.words().resource(cluster, resource);

@@ -91,7 +91,7 @@ impl Setup for ClusterSetup {
             let spec = ClusterSpec {
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.iter().map(|host| HostId(host.0)).collect(),
-                subnets: cluster.subnets.iter().map(|subnet| subnet.id()).collect(),
+                subnets: cluster.subnets.clone(),
                 bus: bus(cluster),
                 disks: disks(cluster),
                 switches: cluster.switches,

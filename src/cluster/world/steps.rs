@@ -1,6 +1,7 @@
 //! What administrators ask a cluster for. What they do to its services, files and disks stands in
 //! [`super::repairs`].
 
+use super::grammar::WHICH;
 use super::now::{group_online, member, service, state_at, state_of};
 use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, configuration};
@@ -8,26 +9,26 @@ use crate::cluster::{
     ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState,
 };
 use crate::registry::KeyPath;
-use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
-use crate::scenario::{Build, Gone, Stage, Step, Word, amounts, values, word};
+use crate::scenario::{Build, Gone, Stage, Step, Word, amounts, table_word, values, word};
 use crate::sim::{HostId, World};
 use std::sync::Arc;
 
 /// Those most used come first.
 pub static STEPS: &[Word<Step>] = &[
-    word(
+    table_word(
         key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
         "Before a node is repaired, an administrator moves what it runs to the other one.",
-        |build, entry| move_group(build, entry.node.table()?),
+        move_group,
     ),
     word(
         key("online_group", Ref("group"), "Brings a group online."),
         "An administrator right-clicks a group and chooses \"Bring Online\".",
         |build, entry| {
-            let (cluster, id) = build.group_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.group_named(&entry.node)?;
             let what = format!("{} is brought online", build.words().group(cluster, id));
             Some(ask(build, cluster, None, what, Control::OnlineGroup(id), move |seen| {
                 let name = seen.group(id)?;
@@ -44,7 +45,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("offline_group", Ref("group"), "Takes a group offline."),
         "An application is to be updated: all that belongs to it is stopped in order.",
         |build, entry| {
-            let (cluster, id) = build.group_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.group_named(&entry.node)?;
             let what = format!("{} is taken offline", build.words().group(cluster, id));
             let step = ask(build, cluster, None, what, Control::OfflineGroup(id), move |seen| {
                 let mut states = seen.service.resources_of(id).map(|resource| seen.state(resource));
@@ -63,7 +64,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("online_resource", Ref("resource"), "Brings a resource online."),
         "One part of an application is started again, without the others.",
         |build, entry| {
-            let (cluster, id) = build.resource_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.resource_named(&entry.node)?;
             let what = format!("{} is brought online", build.words().resource(cluster, id));
             Some(ask(build, cluster, None, what, Control::OnlineResource(id), move |seen| {
                 let online = seen.state(id) == Some(ResourceState::Online);
@@ -75,7 +76,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("offline_resource", Ref("resource"), "Takes a resource offline."),
         "One part of an application is stopped, and with it whatever depends on it.",
         |build, entry| {
-            let (cluster, id) = build.resource_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.resource_named(&entry.node)?;
             refuse_quorum(build, cluster, id, ("taken offline", 5020), entry.node.span);
             let what = format!("{} is taken offline", build.words().resource(cluster, id));
             let step = ask(build, cluster, None, what, Control::OfflineResource(id), move |seen| {
@@ -94,7 +95,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("fail_resource", Ref("resource"), "Initiates a failure of a resource."),
         "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a failover works.",
         |build, entry| {
-            let (cluster, id) = build.resource_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.resource_named(&entry.node)?;
             let what = format!("{} is made to fail", build.words().resource(cluster, id));
             let step = ask(build, cluster, None, what, Control::FailResource(id), |_| None);
             Some(stops(step, cluster, id))
@@ -106,17 +107,17 @@ pub static STEPS: &[Word<Step>] = &[
         key("delete_resource", Ref("resource"), "Deletes a resource."),
         "A share or service is no longer needed.",
         |build, entry| {
-            let (cluster, id) = build.resource_named(entry.node.text()?, entry.node.span)?;
+            let (cluster, id) = build.resource_named(&entry.node)?;
             refuse_quorum(build, cluster, id, ("deleted", 5068), entry.node.span);
             let what = format!("{} is deleted", build.words().resource(cluster, id));
             Some(ask(build, cluster, None, what, Control::DeleteResource(id), |_| None))
         },
     ),
-    word(
+    table_word(
         key("add_checkpoint", Table(&CHECKPOINT), "Adds a registry key to those of a resource."),
         "A program keeps its settings in the registry: from now on they go with it to the other node.",
-        |build, entry| {
-            let (cluster, resource, key, through) = checkpoint(build, entry.node.table()?)?;
+        |build, table| {
+            let (cluster, resource, key, through) = checkpoint(build, table)?;
             let whose = build.words().resource(cluster, resource);
             let what = format!("{whose} gets a checkpoint of {key}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
@@ -124,11 +125,11 @@ pub static STEPS: &[Word<Step>] = &[
             Some(step.tells(Checkpoint(key)))
         },
     ),
-    word(
+    table_word(
         key("remove_checkpoint", Table(&CHECKPOINT), "Removes one."),
         "A key no longer goes with its program: each node keeps what it has.",
-        |build, entry| {
-            let (cluster, resource, key, through) = checkpoint(build, entry.node.table()?)?;
+        |build, table| {
+            let (cluster, resource, key, through) = checkpoint(build, table)?;
             let whose = build.words().resource(cluster, resource);
             let what = format!("{whose} loses its checkpoint of {key}");
             let control = Control::DeleteCheckpoint { resource, key };
@@ -200,10 +201,7 @@ static CHECKPOINT: Spec = spec(
 );
 static QUORUM_LOG: Spec = spec(
     "a size of the quorum log",
-    &[
-        key("cluster", Ref("cluster"), "Which cluster. Default: the only one."),
-        must("size", Size, "The size from which it is reset, such as 4096KB."),
-    ],
+    &[WHICH, must("size", Size, "The size from which it is reset, such as 4096KB.")],
 );
 pub(super) const THROUGH: Key =
     key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
@@ -299,8 +297,8 @@ fn refuse_quorum(
     span: Span,
 ) {
     if build.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
-        let mistake = Mistake::new(span, format!("the quorum resource cannot be {what}"));
-        build.out.add(mistake.hint(format!("error {error} (Q186548)")));
+        let message = format!("the quorum resource cannot be {what}");
+        build.out.refuse(span, message, format!("error {error} (Q186548)"));
     }
 }
 
@@ -310,8 +308,7 @@ pub(super) fn through(build: &mut Build<'_>, cluster: ClusterRef, table: &Table)
 }
 
 fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
-    let node = table.get("group")?;
-    let (cluster, group) = build.group_named(node.text()?, node.span)?;
+    let (cluster, group) = build.group_named(table.get("group")?)?;
     let to = match table.get("to") {
         Some(node) => Some(build.member(cluster, node)?),
         None => None,
@@ -345,8 +342,7 @@ fn checkpoint(
     build: &mut Build<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, ResourceId, KeyPath, Option<NodeId>)> {
-    let node = table.get("resource")?;
-    let found = build.resource_named(node.text()?, node.span);
+    let found = build.resource_named(table.get("resource")?);
     let key = table.get("key").and_then(|n| build.registry_key(n));
     let ((cluster, resource), key) = (found?, key?);
     Some((cluster, resource, key, through(build, cluster, table)))
@@ -370,12 +366,9 @@ impl Build<'_> {
         let added = self.plan.facts::<Checkpoint>().any(|(_, checkpoint)| checkpoint.0 == path);
         if !added && !keys.iter().any(|key| is(&key)) {
             let mistake = Mistake::new(node.span, format!("`{path}` is not checkpointed"));
-            let mistake = mistake.suggest(nearest(path.as_str(), keys.iter().map(String::as_str)));
             let name = &resource.name;
-            self.out.add(match keys.is_empty() {
-                true => mistake.note(format!("resource `{name}` has no `checkpoints`")),
-                false => mistake.note(format!("checkpoints of `{name}`: {}", keys.join(", "))),
-            });
+            let mistake = mistake.among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
+            self.out.add(mistake.if_none(&format!("resource `{name}` has no `checkpoints`")));
             return None;
         }
         Some(Some(path.as_str().to_string()))

@@ -1,10 +1,21 @@
 //! What a scenario file can say of the cluster service.
 
-use crate::cluster::{BadLog, ClusterProfile, Planted, Survival};
+use crate::cluster::{
+    BadLog, ClusterProfile, NetworkRole, Planted, ResourceState, RestartAction, Survival,
+};
 use crate::scenario::document::Node;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::parameters::{Parameters, Setting, Written, parameters, words};
 
+words! { NetworkRole { "internal" => Internal, "client" => Client, "all" => All, "none" => None } }
+words! { RestartAction { "never" => None, "alone" => Restart, "affect-group" => AffectGroup } }
+words! { ResourceState {
+    "online" => Online,
+    "offline" => Offline,
+    "failed" => Failed,
+    "online-pending" => OnlinePending,
+    "offline-pending" => OfflinePending,
+} }
 words! { BadLog { "rebuild" => Rebuild, "refuse" => Refuse } }
 words! { Survival {
     "quorum-owner" => QuorumOwner,

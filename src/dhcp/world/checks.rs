@@ -1,10 +1,11 @@
 //! What no single word of DHCP can see: who is served by nobody, and what is written for nobody.
 
 use crate::dhcp::{ConfigError, ScopeConfig};
+use crate::net::SubnetId;
 use crate::registry::services::dhcp;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Span, Table};
-use crate::scenario::{Build, HostRef, IdleService, Plan, Setup, SubnetRef, WorldPlan};
+use crate::scenario::{Build, HostRef, IdleService, Plan, Setup, WorldPlan};
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -116,7 +117,7 @@ fn relays_to_nobody(plan: &Plan) -> Vec<Mistake> {
         for &server in &relays.servers {
             let Some(host) = host_at(plan, server) else { continue };
             if !Serves::of(plan).any(|(hosts, _)| hosts.contains(&host)) {
-                let name = &plan.hosts[host.index()].name;
+                let name = plan.name_of(host);
                 let mistake = Mistake::new(relays.span, format!("`{name}` is no DHCP server"));
                 found.push(mistake.hint("give it `dhcp_server`, or name another host"));
             }
@@ -192,7 +193,7 @@ fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
 
 /// Subnets with clients whose broadcasts no server answers.
 fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
-    let stands_on = |hosts: &[HostRef], subnet: SubnetRef| {
+    let stands_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().map(|host| &plan.hosts[host.index()]).any(|host| {
             host.subnet == subnet || host.interfaces.iter().any(|other| other.subnet == subnet)
         })
@@ -209,7 +210,7 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
             serves
                 .scopes
                 .iter()
-                .any(|(_, scope)| scope.is_active && own.contains(scope.range.first))
+                .any(|(_, scope)| scope.is_active && own.prefix.contains(scope.range.first))
         };
         let serving: Vec<_> = Serves::of(plan).filter(|(_, serves)| has_scope(serves)).collect();
         let relays: Vec<Ipv4Addr> = facts::<Relays>(plan)

@@ -11,7 +11,9 @@ use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Entry, Node, Table, Value};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
+use crate::scenario::parameters::Worded;
 use crate::scenario::{Build, HostProfile, Installed, Step, Word, values, word};
+use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
 
 /// Keys of hosts.
@@ -96,8 +98,7 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             return None;
         }
         if options.iter().next().is_none() {
-            let mistake = Mistake::new(entry.key_span, "this changes no option");
-            build.out.add(mistake.hint("add `wins` or `node_type`"));
+            build.out.refuse(entry.key_span, "this changes no option", "add `wins` or `node_type`");
             return None;
         }
         Some(Step::new(format!("{name}: options of DHCP changed"), move |stage| {
@@ -127,7 +128,7 @@ static CLIENT: Spec = spec(
 
 const OPTIONS: &[Key] = &[
     key("wins", List(&HostOrAddress), "WINS servers, the primary first (option 44)."),
-    key("node_type", Word(&["H", "B", "P", "M"]), "How names are resolved (option 46)."),
+    key("node_type", NodeType::KIND, "How names are resolved (option 46)."),
     key("dns", List(&HostOrAddress), "DNS servers (option 6)."),
     key("domain", Text, "The DNS domain (option 15)."),
     key("netbios_scope", Text, "The NetBIOS scope (option 47)."),
@@ -210,11 +211,11 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
             build.out.add(hint.iter().fold(mistake, |mistake, hint| mistake.hint(*hint)));
         }
         match errors.is_empty() {
-            true => spans.push(table.get("range").map_or(node.span, |range| range.span)),
+            true => spans.push(table.span_or("range", node.span)),
             false => drop(config.scopes.pop()),
         }
     }
-    let is_clustered = table.switch("clustered").unwrap_or(false);
+    let is_clustered = table.is_on("clustered");
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
     let says = format!("gives out {} by DHCP", says.join(" and "));
     let mut installed = serves(says, config, is_clustered);
@@ -225,7 +226,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
 fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
     let subnet = build.subnet(table.get("subnet")?)?;
     let plan = &build.plan.subnets[subnet.index()];
-    let own = Subnet::new(plan.network, plan.prefix);
+    let own = Subnet::new(plan.prefix.network(), plan.prefix.bits());
     let range = range(build, table.get("range")?)?;
     let mut scope = ScopeConfig::new(own, range, &config.profile);
     scope.exclusions =
@@ -251,7 +252,7 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
             let Some(address) = entry.node.text().and_then(|t| t.parse().ok()) else { continue };
             if own.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
-                build.out.add(Mistake::new(entry.node.span, message).hint("widen the range"));
+                build.out.refuse(entry.node.span, message, "widen the range");
                 continue;
             }
             let hardware = crate::dhcp::HardwareAddress::ethernet(super::adapter_of(host.0));
@@ -265,8 +266,8 @@ fn range(build: &mut Build<'_>, node: &Node) -> Option<AddressRange> {
     let text = node.text()?;
     let range = range_of(text);
     if range.is_none() {
-        let mistake = Mistake::new(node.span, format!("`{text}` is no range of addresses"));
-        build.out.add(mistake.hint("write 10.1.0.100..10.1.0.200"));
+        let message = format!("`{text}` is no range of addresses");
+        build.out.refuse(node.span, message, "write 10.1.0.100..10.1.0.200");
     }
     range
 }
@@ -286,14 +287,8 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
             options.set_addresses(code, &addresses);
         }
     }
-    let node_type = match table.text("node_type") {
-        Some("B") => Some(1),
-        Some("P") => Some(2),
-        Some("M") => Some(4),
-        Some("H") => Some(8),
-        _ => None,
-    };
-    if let Some(number) = node_type {
+    let is_meant = |&number: &u8| NodeType::from_number(number.into()) == table.value("node_type");
+    if let Some(number) = [1, 2, 4, 8].into_iter().find(is_meant) {
         options.set(OptionCode::NetBiosNodeType, &[number]);
     }
     for (key, code) in

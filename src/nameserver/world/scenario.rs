@@ -25,6 +25,55 @@ use std::sync::Arc;
 
 /// What the two bring together.
 pub(crate) static NAMES: Protocol = Protocol {
+    other_words: &[
+        (
+            &[
+                "dns",
+                "nameserver",
+                "name_server",
+                "name_servers",
+                "primary",
+                "secondary",
+                "tertiary",
+            ],
+            &["servers"],
+        ),
+        (
+            &["wins_server", "wins_servers", "primary_wins", "secondary_wins", "wins", "server"],
+            &["servers", "server"],
+        ),
+        (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
+        (&["browser", "master_browser"], &["local_master"]),
+        (&["netbios", "netbt", "nbtcp"], &["nbt"]),
+        (
+            &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],
+            &["partners", "partner"],
+        ),
+        (
+            &["ttl", "refresh", "refresh_interval", "refreshinterval", "lease", "renewal"],
+            &["renewal_interval", "initial_refresh"],
+        ),
+        (&["replication_interval", "sync_interval"], &["pull_interval"]),
+        (&["static", "static_mappings", "mappings", "records"], &["statics"]),
+        (&["hosts_file", "lmhosts_file"], &["lmhosts"]),
+        (&["retries", "attempts", "tries", "max_retries"], &["server_tries", "challenge_tries"]),
+        (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
+        (&["ping", "resolve", "nslookup", "nbtstat", "query", "queries"], &["lookup", "lookups"]),
+        (&["login", "logon"], &["log_on"]),
+        (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
+        (&["success", "success_rate", "availability"], &["lookup_success"]),
+        (&["response_time", "lookup_latency"], &["lookup_time"]),
+        (&["converged", "consistent", "in_sync"], &["databases_agree"]),
+        (
+            &["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"],
+            &["lookup_time"],
+        ),
+        (
+            &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
+            &["server_timeout", "challenge_interval"],
+        ),
+        (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
+    ],
     setup: Some(&NameSetup),
     checks: &[|build| build.remarks_on_clients(), |build| build.remarks_on_servers()],
     ..Protocol::NOTHING
@@ -153,8 +202,7 @@ impl Setup for NameSetup {
         let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
         let hits_server = hit.any(|&host| plan.server_on(host).is_some());
         let (there, why) = match needs {
-            Needs::Nothing => return None,
-            Needs::LookUps => (plan.looked_up().next().is_some(), "nobody looks a name up"),
+            Needs::Nothing | Needs::LookUps => return None,
             Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
             Needs::Server => (servers > 0, "no host runs WINS"),
             Needs::ServerHit => (hits_server, "that fault hits no WINS server"),

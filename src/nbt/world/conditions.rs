@@ -6,13 +6,12 @@ use super::witness::NbtWitness;
 use crate::base::{Odds, SimDuration};
 use crate::measure::lookups::Answer;
 use crate::nbt::NameState;
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
     Amount, Build, Condition, Each, Ended, HostRef, How, Tally, View, Word, amounts, hosts_by_name,
-    odd_one, times_within, values, word,
+    odd_one, table_word, values, word,
 };
 use crate::sim::What;
 use crate::wire::NetbiosName;
@@ -22,11 +21,10 @@ const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// Those most used come first.
 pub static CONDITIONS: &[Word<Condition>] = &[
-    word(
+    table_word(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
         "Whoever looks for the machine finds it where it is now.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let target = table.get("name").and_then(|n| build.lookup_target(n));
             let address = table.get("address").and_then(|n| build.address_of(n)).map(|(a, _)| a);
             let (hosts, name) = (build.askers(table), target?.name);
@@ -40,11 +38,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of look-ups that succeed."),
         "What users would call \"the network works\": nearly every time somebody looks for something, it is found.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let hosts = build.askers(table);
             let at_least = table.parse("at_least", values::odds)?;
             let window: Option<SimDuration> = table.parse("window", values::interval);
@@ -55,64 +52,53 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
             let (share, who) = (amounts::odds(at_least), build.words().hosts(&hosts));
             let says = format!("at least {share} of look-ups by {who} succeed{each}");
-            Some(Condition::new(
-                says,
-                Vec::new(),
-                How::Tally(Tally {
-                    hosts,
-                    window,
-                    // Where whoever holds the name is down, nobody could have succeeded.
-                    counts: |answer| {
-                        let counts = !matches!(answer, Answer::Ghost | Answer::RightlyAbsent);
-                        (answer == Answer::Right, counts)
-                    },
-                    holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
-                    is_final: at_least.numerator >= at_least.denominator,
-                    none: "no look-up that could succeed ended in that time",
-                }),
-            ))
+            let tally = Tally {
+                hosts,
+                window,
+                // Where whoever holds the name is down, nobody could have succeeded.
+                counts: |answer| {
+                    let counts = !matches!(answer, Answer::Ghost | Answer::RightlyAbsent);
+                    (answer == Answer::Right, counts)
+                },
+                holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
+                is_final: at_least.numerator >= at_least.denominator,
+                none: "no look-up that could succeed ended in that time",
+            };
+            Some(Condition::new(says, Vec::new(), How::Tally(tally)))
         },
     ),
-    word(
+    table_word(
         key("lookup_time", Table(&LOOKUP_TIME), "How long look-ups take, whatever they come to."),
         "How long people stare at an hourglass before a folder opens, or an error appears.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let name = match table.get("name") {
                 Some(node) => Some(build.lookup_target(node)?.name),
                 None => None,
             };
-            let limit = |key| table.parse(key, values::duration);
-            let (at_least, at_most) = (limit("at_least"), limit("at_most"));
-            if table.get("at_least").is_none() && table.get("at_most").is_none() {
-                let span = table.entries.first().map(|e| e.key_span).unwrap_or_default();
-                let mistake = Mistake::new(span, "the time of a look-up needs a limit");
-                build.out.add(mistake.hint("add at_most or at_least"));
-            }
+            let within = build.bounds(table, "the time of a look-up", table.start());
             let hosts = build.askers(table);
             let what = name.map_or("look-ups".into(), |name| format!("look-ups of {name}"));
             let who = build.words().hosts(&hosts);
-            let says = format!("{what} by {who} take {}", times_within(at_least, at_most));
+            let says = format!("{what} by {who} take {}", within.in_words(", ", amounts::time));
             Some(by_lookups(says, hosts, name, move |ended| {
-                let took = ended.lookup.ended.since(ended.lookup.started);
-                at_least.is_none_or(|low| took >= low) && at_most.is_none_or(|high| took <= high)
+                within.holds(ended.lookup.ended.since(ended.lookup.started))
             }))
         },
     ),
-    word(
+    table_word(
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
         "The server still remembers where the machine was last week.",
-        |build, entry| {
+        |build, table| {
             let limited = |answer| (matches!(answer, Answer::Stale | Answer::Ghost), true);
-            answers(build, entry.node.table()?, "are out of date", limited)
+            answers(build, table, "are out of date", limited)
         },
     ),
-    word(
+    table_word(
         key("wrong_answers", Table(&ANSWERS), "Answers with an address never right."),
         "Somebody is sent to a machine that never had this name.",
-        |build, entry| {
+        |build, table| {
             let limited = |answer| (answer == Answer::Wrong, true);
-            answers(build, entry.node.table()?, "were never right", limited)
+            answers(build, table, "were never right", limited)
         },
     ),
     word(
@@ -146,11 +132,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("current_server", Table(&CURRENT_SERVER), "The server hosts use."),
         "Which of its WINS servers a machine turns to at present; after an outage that may be the second one.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let hosts = build.askers(table);
             let server = table.get("server").and_then(|n| build.wins_host(n))?;
             let (who, which) = (build.words().hosts(&hosts), build.words().server(server));
@@ -179,11 +164,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             ))
         },
     ),
-    word(
+    table_word(
         key("registered", Table(&REGISTERED), "Share of hosts with all names registered."),
         "How many machines have come up properly after they were switched on.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let hosts = build.askers(table);
             let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
             let (share, who) = (amounts::odds(at_least), build.words().hosts(&hosts));
@@ -201,10 +185,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("answer", Table(&ANSWER), "What look-ups of a name are answered."),
         "The very list of addresses that a client gets, such as the domain controllers of a logon.",
-        |build, entry| answer(build, entry.node.table()?),
+        answer,
     ),
 ];
 
@@ -320,27 +304,24 @@ fn answers(
     };
     let (most, who) = (amounts::amount(at_most), build.words().hosts(&hosts));
     let says = format!("{most} answers to {who} {are}");
-    Some(Condition::new(
-        says,
-        Vec::new(),
-        How::Tally(Tally {
-            hosts,
-            window: None,
-            counts,
-            holds: Box::new(move |hits, all| match at_most {
-                Amount::Count(n) => hits <= n,
-                Amount::Share(share) => {
-                    let (up, down) = (u128::from(share.numerator), u128::from(share.denominator));
-                    share.is_never() && hits == 0 || u128::from(hits) * down <= u128::from(all) * up
-                }
-            }),
-            is_final: match at_most {
-                Amount::Count(_) => true,
-                Amount::Share(share) => share.is_never(),
-            },
-            none: "no look-up ended in that time",
+    let tally = Tally {
+        hosts,
+        window: None,
+        counts,
+        holds: Box::new(move |hits, all| match at_most {
+            Amount::Count(n) => hits <= n,
+            Amount::Share(Odds { numerator, denominator }) => {
+                u128::from(hits) * u128::from(denominator)
+                    <= u128::from(all) * u128::from(numerator)
+            }
         }),
-    ))
+        is_final: match at_most {
+            Amount::Count(_) => true,
+            Amount::Share(share) => share.is_never(),
+        },
+        none: "no look-up ended in that time",
+    };
+    Some(Condition::new(says, Vec::new(), How::Tally(tally)))
 }
 
 fn answer(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
@@ -352,9 +333,8 @@ fn answer(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let hosts = build.askers(table);
     let said = ["contains", "lacks", "starts_with", "count"];
     if !said.iter().any(|key| table.get(key).is_some()) {
-        let span = table.entries.first().map(|e| e.key_span).unwrap_or_default();
-        let mistake = Mistake::new(span, "nothing is said about the answer");
-        build.out.add(mistake.hint(format!("add one of: {}", said.join(", "))));
+        let message = "nothing is said about the answer";
+        build.out.refuse(table.start(), message, format!("add one of: {}", said.join(", ")));
     }
     let (name, words) = (name?.name, build.words());
     let lists = [("begins with", &starts_with), ("has", &contains), ("lacks", &lacks)];
@@ -372,7 +352,7 @@ fn answer(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
 }
 
 fn lacks_names(host: HostRef, view: &View<'_>) -> String {
-    let name = &view.plan.hosts[host.index()].name;
+    let name = view.plan.name_of(host);
     let there = view.world.host(host.id());
     let Some(nbt) = there.nbt().filter(|_| there.is_up()) else {
         let why = if there.is_up() { "has no address" } else { "is not up" };

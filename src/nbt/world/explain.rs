@@ -2,7 +2,7 @@
 
 use super::plan::{DomainRef, MoreNames, NbtPlan};
 use super::promised::LookupTarget;
-use crate::nbt::Role;
+use crate::nbt::{NameKind, Role};
 use crate::scenario::amounts::plural;
 use crate::scenario::{HostRef, Row, Words, WorldPlan, changes};
 
@@ -43,15 +43,9 @@ pub(crate) fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec
 
 fn client(words: &Words<'_>, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
-    let servers: Vec<String> = nbt
-        .server_addresses
-        .iter()
-        .zip(&nbt.server_hosts)
-        .map(|(address, server)| match server {
-            Some(server) => words.server(*server),
-            None => address.to_string(),
-        })
-        .collect();
+    let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
+    let servers =
+        Vec::from_iter(all.map(|(at, host)| host.map_or(at.to_string(), |h| words.server(h))));
     if !servers.is_empty() {
         text.push_str(&format!(", asks {}", servers.join(", then ")));
     }
@@ -74,12 +68,9 @@ fn client(words: &Words<'_>, nbt: &NbtPlan) -> String {
 /// The names of the first host of an entry beside the usual ones.
 pub(crate) fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
     let more: &MoreNames = words.plan.parts.of().get(host.index())?;
-    let mut names: Vec<String> = Vec::new();
-    if let Some(user) = more.user {
-        names.push(format!("user {user}"));
-    }
-    for own in &more.extra {
-        names.push(format!("{}{}", if own.group { "group " } else { "" }, own.name));
+    let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
+    for (name, kind) in &more.extra {
+        names.push(format!("{}{name}", if *kind == NameKind::Group { "group " } else { "" }));
     }
     if names.is_empty() {
         return None;

@@ -1,6 +1,6 @@
 //! Look-ups: by users all day, once in a step, and to measure how names are found.
 
-use super::promised::{LooksUp, LookupTarget};
+use super::promised::{LookupTarget, NamesAsked};
 use super::steps::mute;
 use super::{NbtNews, has_all_names};
 use crate::base::{SimDuration, Stream};
@@ -9,34 +9,31 @@ use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{
-    Build, HostRef, Next, Probe, Source, Stage, Step, Word, Workload, amounts, values, word,
+    Build, HostRef, LooksUp, Next, Probe, Source, Stage, Step, Word, Workload, amounts, table_word,
+    values, word,
 };
 use crate::sim::Life;
 
 /// What clients do.
-pub static WORKLOADS: &[Word<Workload>] = &[word(
+pub static WORKLOADS: &[Word<Workload>] = &[table_word(
     key("lookups", Table(&LOOKUPS), "Hosts look names up."),
     "Ordinary work: people open files on a server, print, and start programs that look for a database. Each time \
      a name has to become an address.",
-    |build, entry| lookups(build, entry.node.table()?),
+    lookups,
 )];
 
 /// What a step does.
-pub const LOOKUP: Word<Step> = word(
+pub const LOOKUP: Word<Step> = table_word(
     key("lookup", Table(&ONE_LOOKUP), "Hosts look a name up."),
     "Somebody types `net use` or `ping FILES`, once.",
-    |build, entry| {
-        let table = entry.node.table()?;
+    |build, table| {
         let hosts = build.host_set(table.get("host")?);
         let target = table.get("name").and_then(|n| build.lookup_target(n))?;
         let look = if hosts.len() == 1 { "looks" } else { "look" };
         let says = format!("{} {look} {} up", build.words().hosts(&hosts), target.name);
-        let by = hosts.clone();
-        let step = Step::new(says, move |stage| {
-            stage.remark_idle(&hosts, mute);
-            hosts.iter().for_each(|&host| stage.look_up(host, target, true));
-        });
-        Some(step.by(&by).tells(LooksUp(vec![target])))
+        let step =
+            Step::at_each(&hosts, says, mute, move |h, stage| stage.look_up(h, target, true));
+        Some(step.tells(LooksUp).tells(NamesAsked(vec![target])))
     },
 );
 
@@ -64,11 +61,10 @@ pub static PROBES: &[Word<Probe>] = &[
             Some(Probe::new(format!("share of {who} with all names registered"), "%", look))
         },
     ),
-    word(
+    table_word(
         key("lookup", Table(&ONE_LOOKUP), "The time one look-up takes."),
         "A monitoring tool asks for the same name again and again, and writes down how long it waits.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let node = table.get("host")?;
             let hosts = build.host_set(node);
             if hosts.len() > 1 {
@@ -79,7 +75,8 @@ pub static PROBES: &[Word<Probe>] = &[
             let says = format!("time until {} knows {}", build.words().host(host), target.name);
             let ask = Box::new(move |stage: &mut Stage<'_>| stage.look_up(host, target, false));
             let mut probe = Probe::new(says, "s", Source::Lookup(host, target.name, ask));
-            probe.facts.add(LooksUp(vec![target]));
+            probe.facts.add(LooksUp);
+            probe.facts.add(NamesAsked(vec![target]));
             Some(probe)
         },
     ),
@@ -182,7 +179,11 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         }
         Next { back: None, after }
     };
-    Some(Workload::new(says, hosts, first, Some(Box::new(work))).tells(LooksUp(all)))
+    Some(
+        Workload::new(says, hosts, first, Some(Box::new(work)))
+            .tells(LooksUp)
+            .tells(NamesAsked(all)),
+    )
 }
 
 impl Stage<'_> {

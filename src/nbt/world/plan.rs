@@ -1,7 +1,8 @@
 //! NetBT in a plan: domains, how the clients of an entry are set up, and the names of each host.
 
+use crate::base::index_type;
 use crate::nbt::{Identity, NameKind, NbtProfile, Role};
-use crate::scenario::{Changed, HostRef, WorldPlan, index_type};
+use crate::scenario::{Changed, HostRef, WorldPlan};
 use crate::wire::name_service::NodeType;
 use crate::wire::{NameError, NetbiosName};
 use std::net::Ipv4Addr;
@@ -57,22 +58,13 @@ pub struct PlainNbt {
     pub servers: Vec<Ipv4Addr>,
 }
 
-/// A name a host registers by configuration or by a step.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct OwnName {
-    /// The name.
-    pub name: NetbiosName,
-    /// Whether it is a group name.
-    pub group: bool,
-}
-
 /// The names of a host beside the usual ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct MoreNames {
     /// Who logs on at boot: the name registered with suffix 03.
     pub user: Option<NetbiosName>,
     /// Those of further services.
-    pub extra: Vec<OwnName>,
+    pub extra: Vec<(NetbiosName, NameKind)>,
 }
 
 impl WorldPlan {
@@ -84,6 +76,11 @@ impl WorldPlan {
     /// NetBIOS over TCP/IP on a host; `None` for one without it.
     pub fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan> {
         self.part_of_group(host)
+    }
+
+    /// Whether a host registers its names with a server.
+    pub fn uses_wins(&self, host: HostRef) -> bool {
+        self.nbt_of(host).is_some_and(|nbt| !nbt.server_addresses.is_empty())
     }
 
     /// Whether any host has it.
@@ -107,11 +104,10 @@ impl WorldPlan {
         let domain = domain.map_or("WORKGROUP", |d| &self.domains()[d.index()].netbios);
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
         let more: MoreNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
-        let kind = |group| if group { NameKind::Group } else { NameKind::Unique };
         Ok(Identity {
             user: more.user,
             local_master: nbt.is_some_and(|nbt| nbt.local_master),
-            extra: more.extra.iter().map(|own| (own.name, kind(own.group))).collect(),
+            extra: more.extra,
             ..Identity::new(&self.hosts[host.index()].computer, domain, role)?
         })
     }

@@ -26,7 +26,7 @@ pub struct LookupTarget {
 }
 
 /// Names are looked up.
-pub struct LooksUp(pub Vec<LookupTarget>);
+pub struct NamesAsked(pub Vec<LookupTarget>);
 
 /// A name comes to a host, or to an address by hand; the switch says whether it is a group's.
 pub struct Named(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
@@ -64,14 +64,14 @@ type Tell<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)
 
 impl Plan {
     /// Every name that somebody looks up.
-    pub fn looked_up(&self) -> impl Iterator<Item = &LookupTarget> {
-        self.facts::<LooksUp>().flat_map(|(_, looked_up)| &looked_up.0)
+    pub fn names_asked(&self) -> impl Iterator<Item = &LookupTarget> {
+        self.facts::<NamesAsked>().flat_map(|(_, looked_up)| &looked_up.0)
     }
 
     /// Whether a name in the file has a letter whose byte depends on the code page.
     pub fn has_national_names(&self) -> bool {
         let national = |name: &NetbiosName| !name.base().is_ascii();
-        let mut found = self.looked_up().any(|target| national(&target.name));
+        let mut found = self.names_asked().any(|target| national(&target.name));
         if !found {
             self.tell_holders(&mut |name, _, _| found |= national(&name));
         }

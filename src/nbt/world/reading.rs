@@ -1,13 +1,13 @@
 //! How a scenario's domains and NetBT clients are read: names, servers, and what registries say of them.
 
-use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, OwnName, PlainNbt};
+use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, PlainNbt};
 use super::words::PARAMETERS;
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
-use crate::nbt::{NbtProfile, Role};
+use crate::nbt::{NameKind, NbtProfile, Role};
 use crate::registry::Value;
 use crate::registry::services::netbt;
 use crate::registry::services::netbt::{NetBtParameters, NetBtSettings};
-use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::parameters::set_parameters;
 use crate::scenario::{
@@ -20,35 +20,17 @@ use std::net::Ipv4Addr;
 impl Build<'_> {
     pub(crate) fn domains(&mut self) {
         for entry in self.named("domain") {
-            let table = entry.node.table();
-            let node = table.map_or(Some(&entry.node), |t| t.get("name"));
-            let netbios = in_capitals(node.and_then(Node::text).unwrap_or_default());
-            let workgroup = table.and_then(|t| t.switch("workgroup")).unwrap_or(false);
-            self.plan.parts.of_mut().push(DomainPlan {
-                name: entry.key.clone(),
-                netbios,
-                workgroup,
-            });
+            let netbios = in_capitals(entry.node.or_key("name").and_then(Node::text).unwrap_or(""));
+            let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
+            self.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
         }
     }
 
     /// The domain a value names.
     pub(crate) fn domain(&mut self, node: &Node) -> Option<DomainRef> {
-        let name = node.text()?;
-        let found = self.plan.domains().iter().position(|d| d.name == name);
-        if found.is_none() {
-            let known: Vec<&str> = self.plan.domains().iter().map(|d| d.name.as_str()).collect();
-            let mistake = Mistake::new(node.span, format!("unknown domain `{name}`"));
-            let mistake = mistake.suggest(nearest(name, known.iter().copied()));
-            let mistake = match known.is_empty() {
-                true => mistake.note(
-                    "the scenario declares none: write [domain] and below it: corp = \"CORP\"",
-                ),
-                false => mistake.note(format!("domains: {}", known.join(", "))),
-            };
-            self.out.add(mistake);
-        }
-        found.map(|i| DomainRef(i as u32))
+        let names = Vec::from_iter(self.plan.domains().iter().map(|domain| domain.name.clone()));
+        let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
+        self.one_of(node, "domain", &names, none).map(DomainRef)
     }
 
     /// A new host: the client of its version, unless it has none, and its further names.
@@ -66,9 +48,9 @@ impl Build<'_> {
         };
         let user = table.get("user").and_then(|node| name(node, Suffix::MESSENGER));
         let mut extra = Vec::new();
-        for (key, group) in [("names", false), ("group_names", true)] {
+        for (key, kind) in [("names", NameKind::Unique), ("group_names", NameKind::Group)] {
             let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
-            extra.extend(names.map(|name| OwnName { name, group }));
+            extra.extend(names.map(|name| (name, kind)));
         }
         self.plan.parts.of_mut().push(MoreNames { user, extra });
     }
@@ -97,21 +79,17 @@ impl Build<'_> {
         {
             let message = format!("{} WINS servers are too many", nbt.server_addresses.len());
             let hint = format!("this version takes {limit} (Q870623)");
-            self.out.add(Mistake::new(node.span, message).hint(hint));
+            self.out.refuse(node.span, message, hint);
         }
         nbt.plain.servers.clone_from(&nbt.server_addresses);
-        if runs_wins && table.get("servers").is_none() {
-            nbt.plain.servers.push(own);
-        }
         if table.get("servers").is_none() {
-            for address in registry_servers.into_iter().take(limit) {
+            nbt.plain.servers.extend(runs_wins.then_some(own));
+            let said =
+                if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
+            for &address in said.iter().take(limit) {
                 nbt.server_addresses.push(address);
                 nbt.server_hosts.push(self.plan.server_at(address));
             }
-        }
-        if runs_wins && nbt.server_addresses.is_empty() && table.get("servers").is_none() {
-            nbt.server_addresses.push(own);
-            nbt.server_hosts.push(Some(host));
         }
         nbt.plain.node_type = table.value("node_type");
         let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
@@ -125,9 +103,9 @@ impl Build<'_> {
         {
             let message = "a domain controller needs a domain";
             let hint = if in_workgroup { "a workgroup has none" } else { "add `domain`" };
-            self.out.add(Mistake::new(node.span, message).hint(hint));
+            self.out.refuse(node.span, message, hint);
         }
-        nbt.local_master = table.switch("local_master").unwrap_or(false);
+        nbt.local_master = table.is_on("local_master");
         set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
         nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
         self.plan.set_part_of_group(host, nbt);
@@ -178,10 +156,10 @@ impl Build<'_> {
             self.unread(said, &netbt::READS);
             let key = known_key(netbt::PARAMETERS);
             for name in NetBtParameters::NAMES {
-                let number = written.get(&key, name).and_then(Value::as_dword);
-                let Some((number, allowed)) = number.and_then(|number| {
-                    Some((number, set_netbt(&mut nbt.profile.clone(), name, number).err()?))
-                }) else {
+                let Some(number) = written.get(&key, name).and_then(Value::as_dword) else {
+                    continue;
+                };
+                let Err(allowed) = set_netbt(&mut nbt.profile.clone(), name, number) else {
                     continue;
                 };
                 let remark = self.at_value(origin, &key, name, format!("`{name}` is {number}"));

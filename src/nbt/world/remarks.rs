@@ -2,10 +2,11 @@
 //! scenario runs all the same.
 
 use super::plan::DomainRef;
-use super::promised::LooksUp;
+use super::promised::NamesAsked;
+use crate::net::SubnetId;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
-use crate::scenario::{Build, Edits, HostRef, SubnetRef};
+use crate::scenario::{Build, Edits, HostRef};
 use crate::wire::name_service::NodeType;
 
 /// What a client does with its servers, and with broadcasts.
@@ -49,7 +50,7 @@ impl Build<'_> {
     /// himself up.
     fn idle_lookups(&mut self) {
         for (entry, workload) in self.named("workload").iter().zip(&self.plan.workloads) {
-            let Some(LooksUp(targets)) = workload.what.facts.of().next() else { continue };
+            let Some(NamesAsked(targets)) = workload.what.facts.of().next() else { continue };
             if workload.what.hosts.iter().all(|host| self.never_runs(*host)) {
                 let message = "nobody makes these look-ups: no such host is ever on";
                 let hint = "boot a host in a step, or name another";
@@ -58,7 +59,7 @@ impl Build<'_> {
             let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
             if let Some(host) = workload.what.hosts.iter().find(own).filter(|_| !targets.is_empty())
             {
-                let name = &self.plan.hosts[host.index()].name;
+                let name = self.plan.name_of(*host);
                 let message = format!("`{name}` looks nothing up here: the only name is its own");
                 self.out.remark(Mistake::new(entry.key_span, message));
             }
@@ -85,7 +86,7 @@ impl Build<'_> {
 
     /// Two holders of a domain's 1D name on one subnet: an election would have left one (Q102878).
     fn rival_masters(&mut self) {
-        let mut masters: Vec<(SubnetRef, Option<DomainRef>, &str)> = Vec::new();
+        let mut masters: Vec<(SubnetId, Option<DomainRef>, &str)> = Vec::new();
         // One remark an entry.
         let mut told = None;
         for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {

@@ -6,7 +6,7 @@ use crate::nbt::{NameKind, NbtInput};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
-use crate::scenario::{Build, HostRef, Plan, Step, Word, away, word};
+use crate::scenario::{Build, HostRef, Plan, Step, Word, away, table_word, word};
 use crate::sim::World;
 use crate::wire::name_service::compose::{self, Claim};
 use crate::wire::name_service::{NbFlags, NodeType, PORT};
@@ -17,43 +17,40 @@ const NO_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
 /// Those most used come first.
 pub static STEPS: &[Word<Step>] = &[
-    word(
+    table_word(
         key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
         "A scanner, a broken driver or a curious student sends rubbish to the name service port.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let host = table.get("host").and_then(|n| build.host(n));
             let to = table.get("to").and_then(|n| build.address_of(n));
             let (host, (to, _)) = (host?, to?);
             let says = format!("{} sends {to} what is no packet", build.words().host(host));
-            Some(at_host(host, says, away, move |stage| {
+            Some(Step::at_each(&[host], says, away, move |host, stage| {
                 stage.world.send_datagram(host.id(), to, PORT, NO_PACKET, stage.sched);
             }))
         },
     ),
-    word(
+    table_word(
         key("register", Table(&REGISTER), "A service registers a name."),
         "A program is started that wants to be found under a name of its own, such as a database or a fax service.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let host = client(build, table)?;
             let name: NetbiosName = table.text("name")?.parse().ok()?;
-            let group = table.switch("group").unwrap_or(false);
+            let group = table.is_on("group");
             let what = if group { "group " } else { "" };
             let says = format!("{} registers {what}{name}", build.words().host(host));
             let kind = if group { NameKind::Group } else { NameKind::Unique };
-            let step = at_host(host, says, mute, move |stage| {
+            let step = Step::at_each(&[host], says, mute, move |host, stage| {
                 let input = NbtInput::AddName { name, kind };
                 stage.world.ask(host.id(), input, stage.sched);
             });
             Some(step.tells(Named(name, group, Ok(host))))
         },
     ),
-    word(
+    table_word(
         key("release", Table(&RELEASE), "A service gives a name up."),
         "The program ends, and its name is free for others.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let host = client(build, table)?;
             let name: NetbiosName = table.text("name")?.parse().ok()?;
             let owns = move |world: &World| {
@@ -64,12 +61,12 @@ pub static STEPS: &[Word<Step>] = &[
                 mute(host, world).or((!owns(world)).then_some("does not have the name"))
             };
             let says = format!("{} gives {name} up", build.words().host(host));
-            let step = at_host(host, says, why, move |stage| {
+            let step = Step::at_each(&[host], says, why, move |host, stage| {
                 stage.world.ask(host.id(), NbtInput::RemoveName { name }, stage.sched);
             });
             let step = step.takes_away(move |world| !owns(world));
             build.idle_if(move |build| {
-                let who = &build.plan.hosts[host.index()].name;
+                let who = build.plan.name_of(host);
                 let message = format!("this step does nothing: `{who}` never holds {name}");
                 let hint = "add a step that registers the name there, or release another";
                 (!may_hold(&build.plan, host, &name)).then_some((message, hint))
@@ -77,11 +74,11 @@ pub static STEPS: &[Word<Step>] = &[
             Some(step)
         },
     ),
-    word(
+    table_word(
         key("claim", Table(&CLAIM), CLAIM_DOC),
         "A printer, a Samba server or a test tool talks to the WINS server by itself: it says once that a name is \
          its own, and does not wait for the answer.",
-        |build, entry| claim(build, entry.node.table()?),
+        claim,
     ),
     word(
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
@@ -92,25 +89,20 @@ pub static STEPS: &[Word<Step>] = &[
                 build.needs_netbt(host, entry.node.span);
             }
             let who = build.words().hosts(&hosts);
-            let (by, says) = (hosts.clone(), format!("{who} release and register all their names"));
-            let step = Step::new(says, move |stage| {
-                stage.remark_idle(&hosts, mute);
-                for host in &hosts {
-                    stage.world.ask(host.id(), NbtInput::ReleaseRefresh, stage.sched);
-                }
-            });
-            Some(step.by(&by))
+            let says = format!("{who} release and register all their names");
+            Some(Step::at_each(&hosts, says, mute, |host, stage| {
+                stage.world.ask(host.id(), NbtInput::ReleaseRefresh, stage.sched);
+            }))
         },
     ),
-    word(
+    table_word(
         key("log_on", Table(&LOG_ON), "A user logs on."),
         "Somebody sits down and types name and password: messages for the user now go to this machine.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let host = client(build, table)?;
             let user = NetbiosName::new(table.text("user")?, Suffix::MESSENGER).ok()?;
             let says = format!("{user} logs on at {}", build.words().host(host));
-            let step = at_host(host, says, mute, move |stage| {
+            let step = Step::at_each(&[host], says, mute, move |host, stage| {
                 stage.world.ask(host.id(), NbtInput::LogOn { user }, stage.sched);
             });
             Some(step.tells(Named(user, false, Ok(host))))
@@ -157,20 +149,6 @@ fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     Some(host)
 }
 
-/// What one host does, unless this says why not.
-fn at_host(
-    host: HostRef,
-    says: String,
-    why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
-    act: impl Fn(&mut crate::scenario::Stage<'_>) + Send + Sync + 'static,
-) -> Step {
-    let step = Step::new(says, move |stage| {
-        stage.remark_idle(&[host], &why_not);
-        act(stage);
-    });
-    step.by(&[host])
-}
-
 /// Why a host says nothing.
 pub(super) fn mute(host: HostRef, world: &World) -> Option<&'static str> {
     let is_mute = world.host(host.id()).nbt().is_none();
@@ -198,12 +176,12 @@ fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let (host, (server, _), address) = (host?, server?, address?);
     let name: NetbiosName = table.text("name")?.parse().ok()?;
     let kind = table.text("kind").unwrap_or("unique").to_string();
-    let (is_group, release) = (kind == "group", table.switch("release").unwrap_or(false));
+    let (is_group, release) = (kind == "group", table.is_on("release"));
     let words = build.words();
     let (who, to, whose) = (words.host(host), words.named(server), words.named(address));
     let what = if release { "gives up" } else { "claims" };
     let says = format!("{who} {what} {name} ({kind}) at {to} for {whose}");
-    let step = at_host(host, says, away, move |stage| {
+    let step = Step::at_each(&[host], says, away, move |host, stage| {
         let claim = Claim {
             id: stage.step_number() as u16,
             name: &name,

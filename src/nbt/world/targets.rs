@@ -56,14 +56,8 @@ impl Build<'_> {
         let holders = self.plan.holders(&names);
         self.groups_of_nobody(&holders, &asked);
         let nobodys = holders.into_iter().filter(|(_, who)| who.is_nobody());
-        let nobodys: Vec<NetbiosName> = nobodys.map(|(name, _)| name).collect();
-        if nobodys.is_empty() {
-            return;
-        }
-        let held = self.plan.held_names();
-        let mut in_order: Vec<(Span, NetbiosName)> =
-            nobodys.into_iter().map(|name| (asked[&name], name)).collect();
-        in_order.sort_unstable();
+        let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
+        let held = if in_order.is_empty() { BTreeSet::new() } else { self.plan.held_names() };
         // Of neighbours in a list that are like no name at all, one remark is enough.
         let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
         for (span, name) in in_order {
@@ -139,15 +133,12 @@ impl Build<'_> {
                 }
             };
         }
-        if let Some(name) = self.virtual_name(text) {
-            let resource = self.network_name(&name);
+        if let Ok(name) = NetbiosName::new(text, Suffix::SERVER)
+            && let resource @ Some(_) = self.network_name(&name)
+        {
             return vec![LookupTarget { name, host: None, resource }];
         }
-        let known = self.hosts_by_name.contains_key(text);
-        if !known
-            && !text.contains(['*', '{', ' '])
-            && !["hosts", "clients", "wins-servers"].contains(&text)
-        {
+        if !self.means_hosts(text) {
             let near = nearest(text, self.hosts_by_name.keys().map(String::as_str));
             let mistake = Mistake::new(span, format!("no host is called `{text}`")).suggest(near);
             let note = format!(

@@ -45,7 +45,7 @@ impl NameTruth {
             target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
         };
         let (machines, others): (Vec<&LookupTarget>, Vec<&LookupTarget>) =
-            plan.looked_up().partition(|target| is_one_machines(target));
+            plan.names_asked().partition(|target| is_one_machines(target));
         let machines: BTreeSet<NetbiosName> =
             machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
         let others = others.into_iter().map(|target| target.name);

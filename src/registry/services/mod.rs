@@ -31,6 +31,9 @@ pub struct Reading<T> {
     pub mistakes: Vec<ParameterMistake>,
 }
 
+/// What is expected where a partner's key has another name than its address.
+pub const ADDRESS_KEY: &str = "a key named after an address";
+
 /// A value, or a key named after an address, that a service cannot use.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("`{name}` of key `{path}` is {found}, where {expected} is expected")]

@@ -7,7 +7,7 @@ use super::super::error::RegistryError;
 use super::super::path::KeyPath;
 use super::super::tree::Registry;
 use super::unread::{ANY, Place};
-use super::{Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
+use super::{ADDRESS_KEY, Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
 use crate::registry::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -28,8 +28,6 @@ pub const DATAFILES: &str = "Datafiles";
 pub const PULL: &str = "Pull";
 /// Below [`PARTNERS`]: the servers that pull from this one.
 pub const PUSH: &str = "Push";
-/// What is expected where a partner's key has another name than its address.
-pub const ADDRESS_KEY: &str = "a key named after an address";
 
 parameters! {
     /// The values of `Parameters`.

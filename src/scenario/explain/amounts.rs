@@ -4,6 +4,7 @@ use crate::base::{Odds, SimDuration, SimTime};
 use crate::measure::figures::so_many;
 use crate::scenario::limits::{Amount, CountRange, Figure, Limit, LimitValue};
 use crate::scenario::types::DurationRange;
+use crate::scenario::values::SIZES;
 
 pub(crate) fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
@@ -55,11 +56,8 @@ pub(crate) fn amount(amount: Amount) -> String {
 
 /// Bytes, in the largest unit that divides them.
 pub(crate) fn size(bytes: u64) -> String {
-    let units = [(1 << 30, "GB"), (1 << 20, "MB"), (1 << 10, "KB")];
-    match units.iter().find(|(size, _)| bytes > 0 && bytes.is_multiple_of(*size)) {
-        Some((size, unit)) => format!("{}{unit}", bytes / size),
-        None => format!("{bytes}B"),
-    }
+    let unit = SIZES.into_iter().find(|(_, size)| bytes > 0 && bytes.is_multiple_of(*size));
+    unit.map_or("0B".to_string(), |(unit, size)| format!("{}{unit}", bytes / size))
 }
 
 /// Nanoseconds with their sign.
@@ -98,21 +96,15 @@ pub(crate) fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
         LimitValue::Count(n) => n.to_string(),
         LimitValue::Share(o) => odds(o),
     };
-    let low = limit.at_least.map(|v| format!("at least {}", value(v)));
-    let high = limit.at_most.map(|v| format!("at most {}", value(v)));
-    let limits: Vec<String> = low.into_iter().chain(high).collect();
     let figure = format!("{figure:?}").to_lowercase();
-    format!("{figure} of {name} is {}", limits.join(" and "))
+    format!("{figure} of {name} is {}", limit.in_words(" and ", value))
 }
 
 /// `at least 2 nodes`.
 pub(crate) fn limits(within: CountRange, what: &str) -> String {
     match (within.at_least, within.at_most) {
-        (Some(low), Some(high)) if low == high => format!("exactly {}", plural(low as usize, what)),
-        (Some(low), Some(high)) => format!("{low} to {}", plural(high as usize, what)),
-        (Some(low), None) => format!("at least {}", plural(low as usize, what)),
         (None, Some(0)) => format!("no {what}"),
-        (None, Some(high)) => format!("at most {}", plural(high as usize, what)),
-        (None, None) => format!("any number of {what}s"),
+        (_, Some(1)) | (Some(1), None) => format!("{} {what}", count_range(&within)),
+        _ => format!("{} {what}s", count_range(&within)),
     }
 }

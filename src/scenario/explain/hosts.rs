@@ -5,7 +5,8 @@ use crate::scenario::plan::Plan;
 use crate::scenario::registry_file::RegistryFile;
 use crate::scenario::setup::Row;
 use crate::scenario::types::{Changed, GroupRef, HostRef};
-use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan, HostProfile, InterfacePlan};
+use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan, HostProfile};
+use crate::sim::AdapterSpec;
 use crate::sim::disk::DiskParams;
 use std::collections::BTreeMap;
 
@@ -65,7 +66,7 @@ fn boot(plan: &Plan, host: &HostPlan) -> String {
 
 /// Further adapters; of several hosts, those of the first.
 fn adapters(plan: &Plan, host: &HostPlan) -> Option<String> {
-    let name = |i: &InterfacePlan| &plan.subnets[i.subnet.index()].name;
+    let name = |i: &AdapterSpec| &plan.subnets[i.subnet.index()].name;
     let each = host.interfaces.iter().map(|i| format!("{} on {}", i.address, name(i)));
     let list: Vec<String> = each.collect();
     (!list.is_empty()).then(|| format!("also {}", list.join(", ")))

@@ -13,11 +13,16 @@ use super::expectation::{ExpectKind, Moment, Period};
 use super::fault::FaultSchedule;
 use super::plan::Plan;
 use super::setup::{Explained, Row};
-use super::types::{BundleRef, KbPlan, SubnetRef, VaryPlan, VaryValue};
-use super::world_plan::{HostPlan, LinkPlan};
+use super::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
+use super::world_plan::LinkPlan;
 use crate::base::SimTime;
-use crate::net::MediumConfig;
+use crate::net::{MediumConfig, SubnetId};
 use crate::protocols::setups;
+use crate::scenario::expectation::ExpectPlan;
+use crate::scenario::fault::FaultPlan;
+use crate::scenario::values::BANDWIDTHS;
+use crate::scenario::workload::ProbePlan;
+use crate::scenario::world_plan::{RouterPlan, SubnetPlan};
 use crate::wire::CodePage;
 use amounts::{clock, drawn, odds, plural, size, time};
 pub(crate) use hosts::{changes, host_row};
@@ -42,38 +47,31 @@ pub fn explain(plan: &Plan) -> String {
     if plan.code_page != CodePage::DEFAULT || said.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }
-    section(&mut out, "reproduced failure", &plan.kb.iter().flat_map(failure).collect::<Vec<_>>());
-    section(&mut out, "subnets", &subnets(plan));
-    section(&mut out, "routers", &routers(plan));
-    section(&mut out, "links", &links(plan));
-    said.before_hosts.iter().for_each(|(title, rows)| section(&mut out, title, rows));
-    section(&mut out, "hosts", &hosts::groups(plan, said.of_hosts));
-    section(&mut out, "services", &programs::services(&words));
-    said.behind_hosts.iter().for_each(|(title, rows)| section(&mut out, title, rows));
-    let rows = plan.workloads.iter();
-    let rows: Vec<Row> = rows
-        .map(|w| vec![w.name.clone(), with_reason(w.what.says.clone(), &w.background)])
-        .collect();
-    section(&mut out, "workloads", &rows);
-    section(&mut out, "faults", &faults(plan));
+    section(&mut out, "reproduced failure", plan.kb.iter().flat_map(failure));
+    section(&mut out, "subnets", (0..).map(SubnetId).zip(&plan.subnets).map(|s| subnet(plan, s)));
+    section(&mut out, "routers", plan.routers.iter().map(|one| router(plan, one)));
+    section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
+    said.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    section(&mut out, "hosts", hosts::groups(plan, said.of_hosts));
+    section(&mut out, "services", programs::services(&words));
+    said.behind_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    let rows = plan.workloads.iter().map(|w| happening(&w.name, &w.what.says, &w.background));
+    section(&mut out, "workloads", rows);
+    section(&mut out, "faults", plan.faults.iter().map(fault));
+    let rows = plan.installed.iter().map(|i| vec![words.hosts(&i.hosts), i.what.says.clone()]);
+    section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
     steps.sort_by_key(|step| step.at);
-    let rows = plan.installed.iter();
-    let rows: Vec<Row> = rows.map(|i| vec![words.hosts(&i.hosts), i.what.says.clone()]).collect();
-    section(&mut out, "services", &rows);
-    let rows: Vec<Row> = steps
-        .iter()
-        .map(|s| vec![clock(s.at), with_reason(s.what.says.clone(), &s.background)])
-        .collect();
-    section(&mut out, "steps", &rows);
-    section(&mut out, "what belongs together", &bundles(plan));
-    let rows = plan.probes.iter();
-    let rows: Vec<Row> = rows
-        .map(|p| vec![p.name.clone(), format!("every {}: {}", time(p.every), p.what.says)])
-        .collect();
-    section(&mut out, "probes", &rows);
-    section(&mut out, "expectations", &expects(plan));
-    section(&mut out, "values a sweep tries", &plan.vary.iter().map(varied).collect::<Vec<_>>());
+    let rows = steps.iter().map(|s| happening(&clock(s.at), &s.what.says, &s.background));
+    section(&mut out, "steps", rows);
+    let rows = (0..).map(BundleRef).zip(&plan.bundles);
+    let rows =
+        rows.map(|(at, b)| happening(&b.label, &plan.parts_of(at).join("; "), &b.background));
+    section(&mut out, "what belongs together", rows);
+    let probe = |p: &ProbePlan| format!("every {}: {}", time(p.every), p.what.says);
+    section(&mut out, "probes", plan.probes.iter().map(|p| vec![p.name.clone(), probe(p)]));
+    section(&mut out, "expectations", plan.expects.iter().map(|one| expectation(plan, one)));
+    section(&mut out, "values a sweep tries", plan.vary.iter().map(varied));
     out
 }
 
@@ -109,7 +107,8 @@ fn failure(kb: &KbPlan) -> Vec<Row> {
 }
 
 /// Writes a section with its columns aligned; nothing for one without rows.
-fn section(out: &mut String, title: &str, rows: &[Row]) {
+fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Row>) {
+    let rows: Vec<Row> = rows.into_iter().collect();
     if rows.is_empty() {
         return;
     }
@@ -118,7 +117,7 @@ fn section(out: &mut String, title: &str, rows: &[Row]) {
     let width = |c: usize| rows.iter().filter_map(|r| r.get(c)).map(|s| s.chars().count()).max();
     let widths: Vec<usize> = (0..columns).map(|c| width(c).unwrap_or(0)).collect();
     let indent = 2 + widths.iter().map(|w| w + 2).sum::<usize>();
-    for row in rows {
+    for row in &rows {
         let Some((last, cells)) = row.split_last() else { continue };
         let mut line = "  ".to_string();
         for (cell, width) in cells.iter().zip(&widths) {
@@ -154,45 +153,24 @@ fn wrap(text: &str, room: usize) -> Vec<String> {
     lines
 }
 
-fn subnets(plan: &Plan) -> Vec<Row> {
-    let stands = |h: &HostPlan, s| h.address_on(s).is_some();
-    let count = |s: usize| plan.hosts.iter().filter(|h| stands(h, SubnetRef(s as u32))).count();
-    let rows = plan.subnets.iter().enumerate();
-    rows.map(|(i, s)| {
-        let network = format!("{}/{}", s.network, s.prefix);
-        vec![s.name.clone(), network, plural(count(i), "host"), medium(&s.medium)]
-    })
-    .collect()
+fn subnet(plan: &Plan, (id, own): (SubnetId, &SubnetPlan)) -> Row {
+    let count = plan.hosts.iter().filter(|host| host.address_on(id).is_some()).count();
+    vec![own.name.clone(), own.prefix.to_string(), plural(count, "host"), medium(&own.medium)]
 }
 
-fn routers(plan: &Plan) -> Vec<Row> {
-    let rows = plan.routers.iter();
-    rows.map(|router| {
-        let subnet = |s: SubnetRef| &plan.subnets[s.index()].name;
-        let stands: Vec<String> =
-            router.attached.iter().map(|(s, a)| format!("{a} on {}", subnet(*s))).collect();
-        let mut text = stands.join(", ");
-        if router.config.forward_broadcasts {
-            text.push_str("; forwards broadcasts");
-        }
-        if router.config.directed_broadcasts {
-            text.push_str("; delivers directed broadcasts");
-        }
-        if router.implied {
-            text.push_str("; implied by a link");
-        }
-        vec![router.name.clone(), text]
-    })
-    .collect()
+fn router(plan: &Plan, router: &RouterPlan) -> Row {
+    let on =
+        |(s, address): &(SubnetId, _)| format!("{address} on {}", plan.subnets[s.index()].name);
+    let mut text = router.attached.iter().map(on).collect::<Vec<_>>().join(", ");
+    text.extend(router.config.forward_broadcasts.then_some("; forwards broadcasts"));
+    text.extend(router.config.directed_broadcasts.then_some("; delivers directed broadcasts"));
+    text.extend(router.implied.then_some("; implied by a link"));
+    vec![router.name.clone(), text]
 }
 
-fn links(plan: &Plan) -> Vec<Row> {
-    let router = |link: &LinkPlan, end: usize| plan.routers[link.ends[end].index()].name.clone();
-    let row = |link: &LinkPlan| {
-        let ends = format!("{} -- {}", router(link, 0), router(link, 1));
-        vec![link.name.clone(), ends, medium(&link.medium)]
-    };
-    plan.links.iter().map(row).collect()
+fn link(plan: &Plan, link: &LinkPlan) -> Row {
+    let ends = link.ends.map(|end| plan.routers[end.index()].name.as_str());
+    vec![link.name.clone(), ends.join(" -- "), medium(&link.medium)]
 }
 
 fn medium(medium: &MediumConfig) -> String {
@@ -214,76 +192,52 @@ fn medium(medium: &MediumConfig) -> String {
         ));
     }
     if let Some(bits) = medium.bandwidth_bits_per_s {
-        let (number, unit) = match bits {
-            b if b % 1_000_000_000 == 0 => (b / 1_000_000_000, "Gbit/s"),
-            b if b % 1_000_000 == 0 => (b / 1_000_000, "Mbit/s"),
-            b if b % 1_000 == 0 => (b / 1_000, "kbit/s"),
-            b => (b, "bit/s"),
-        };
+        let unit = BANDWIDTHS.into_iter().find(|(_, size, _)| bits % size == 0);
+        let (number, unit) = unit.map_or((bits, ""), |(unit, size, _)| (bits / size, unit));
         parts.push(format!("{number}{unit}, {} may wait", size(medium.queue_bytes_max)));
     }
     parts.join(", ")
 }
 
-fn faults(plan: &Plan) -> Vec<Row> {
-    let rows = plan.faults.iter();
-    rows.map(|fault| {
-        let when = match fault.schedule {
-            FaultSchedule::At(at) => clock(at),
-            FaultSchedule::Between(low, high) => format!("{}..{}", clock(low), clock(high)),
-            FaultSchedule::Every { first, every, until } => {
-                format!("{}..{} every {}", clock(first), clock(until), drawn(every))
-            }
-        };
-        let mut text = fault.what.says.clone();
-        if let Some(lasts) = fault.lasts {
-            let _ = write!(text, ", for {}", drawn(lasts));
+fn fault(fault: &FaultPlan) -> Row {
+    let when = match fault.schedule {
+        FaultSchedule::At(at) => clock(at),
+        FaultSchedule::Between(low, high) => format!("{}..{}", clock(low), clock(high)),
+        FaultSchedule::Every { first, every, until } => {
+            format!("{}..{} every {}", clock(first), clock(until), drawn(every))
         }
-        vec![when, fault.label.clone(), with_reason(text, &fault.background)]
-    })
-    .collect()
-}
-
-/// Entries that stand for several faults or steps.
-fn bundles(plan: &Plan) -> Vec<Row> {
-    let rows = plan.bundles.iter().enumerate();
-    rows.map(|(index, bundle)| {
-        let parts = plan.parts_of(BundleRef(index as u32)).join("; ");
-        vec![bundle.label.clone(), with_reason(parts, &bundle.background)]
-    })
-    .collect()
+    };
+    let mut text = fault.what.says.clone();
+    if let Some(lasts) = fault.lasts {
+        let _ = write!(text, ", for {}", drawn(lasts));
+    }
+    [vec![when], happening(&fault.label, &text, &fault.background)].concat()
 }
 
 /// What happens, and why no expectation depends on it.
-fn with_reason(text: String, background: &Option<String>) -> String {
-    match background {
-        Some(reason) => format!("{text}\nbackground: {reason}"),
-        None => text,
-    }
+fn happening(label: &str, text: &str, background: &Option<String>) -> Row {
+    let reason = background.as_ref().map_or(String::new(), |why| format!("\nbackground: {why}"));
+    vec![label.to_string(), format!("{text}{reason}")]
 }
 
-fn expects(plan: &Plan) -> Vec<Row> {
-    let rows = plan.expects.iter();
-    rows.map(|expect| {
-        let condition = &expect.condition.says;
-        let (kind, when) = match &expect.kind {
-            ExpectKind::Never(period) => ("never", between(plan, period)),
-            ExpectKind::Always(period) => ("always", between(plan, period)),
-            ExpectKind::Reach(period) => ("once", between(plan, period)),
-            ExpectKind::Goal { after, within, stays } => {
-                let mut text = format!("within {} after {}", time(*within), moment(plan, *after));
-                if let Some(stays) = stays {
-                    let _ = write!(text, ", and stays so for {}", time(*stays));
-                }
-                ("goal", text)
+fn expectation(plan: &Plan, expect: &ExpectPlan) -> Row {
+    let condition = &expect.condition.says;
+    let (kind, when) = match &expect.kind {
+        ExpectKind::Never(period) => ("never", between(plan, period)),
+        ExpectKind::Always(period) => ("always", between(plan, period)),
+        ExpectKind::Reach(period) => ("once", between(plan, period)),
+        ExpectKind::Goal { after, within, stays } => {
+            let mut text = format!("within {} after {}", time(*within), moment(plan, *after));
+            if let Some(stays) = stays {
+                let _ = write!(text, ", and stays so for {}", time(*stays));
             }
-        };
-        let least = expect.lookups_min.map_or(String::new(), |least| {
-            format!(", and {} are made at least", plural(least as usize, "look-up"))
-        });
-        vec![kind.to_string(), format!("{}\n{condition}{least}\n{when}", expect.name)]
-    })
-    .collect()
+            ("goal", text)
+        }
+    };
+    let least = expect.lookups_min.map_or(String::new(), |least| {
+        format!(", and {} are made at least", plural(least as usize, "look-up"))
+    });
+    vec![kind.to_string(), format!("{}\n{condition}{least}\n{when}", expect.name)]
 }
 
 fn between(plan: &Plan, period: &Period) -> String {

@@ -1,7 +1,8 @@
 //! Hosts and places in words.
 
+use crate::net::SubnetId;
 use crate::scenario::target::{Choose, HostTarget};
-use crate::scenario::types::{HostRef, LinkRef, SubnetRef};
+use crate::scenario::types::HostRef;
 use crate::scenario::world_plan::WorldPlan;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -54,7 +55,7 @@ impl Words<'_> {
     }
 
     pub(crate) fn host(&self, host: HostRef) -> &str {
-        &self.plan.hosts[host.index()].name
+        self.plan.name_of(host)
     }
 
     pub(crate) fn target(&self, target: &HostTarget) -> String {
@@ -76,12 +77,7 @@ impl Words<'_> {
         list.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 
-    pub(crate) fn links(&self, links: &[LinkRef]) -> String {
-        let names = links.iter().map(|link| self.plan.links[link.index()].name.as_str());
-        format!("link {}", names.collect::<Vec<_>>().join(", "))
-    }
-
-    pub(crate) fn subnet(&self, subnet: SubnetRef) -> String {
+    pub(crate) fn subnet(&self, subnet: SubnetId) -> String {
         format!("subnet {}", self.plan.subnets[subnet.index()].name)
     }
 }

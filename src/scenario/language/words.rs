@@ -2,15 +2,13 @@
 //! docker compose and Vagrant, Windows itself. Whoever writes one is led to the key that means the same.
 
 use super::{Key, Kind, SCENARIO, Spec};
+use crate::protocols::protocols;
+use crate::scenario::grammar::OtherWords;
 
-/// Words that mean the same, in small letters and with underscores, and what they are here: the first of
-/// these keys, or words of a list, that can stand where the word does.
-const OTHER_WORDS: &[(&[&str], &[&str])] = &[
+/// Those of no protocol in particular.
+const OTHER_WORDS: OtherWords = &[
     // Networks.
-    (
-        &["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"],
-        &["delay", "lookup_time"],
-    ),
+    (&["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"], &["delay"]),
     (&["variation", "deviation", "delay_variation"], &["jitter"]),
     (&["packet_loss", "loss_rate", "drop", "drop_rate", "plr", "error_rate"], &["loss"]),
     (&["duplication", "duplicates", "dup"], &["duplicate"]),
@@ -66,46 +64,10 @@ const OTHER_WORDS: &[(&[&str], &[&str])] = &[
     ),
     (&["hostname", "host_name", "computer_name", "netbios_name", "name"], &["computer", "title"]),
     (&["replicas", "scale", "instances", "number", "amount"], &["count"]),
-    (
-        &["dns", "nameserver", "name_server", "name_servers", "primary", "secondary", "tertiary"],
-        &["servers"],
-    ),
-    (
-        &["wins_server", "wins_servers", "primary_wins", "secondary_wins", "wins", "server"],
-        &["servers", "server"],
-    ),
-    (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
-    (&["browser", "master_browser"], &["local_master"]),
-    (&["netbios", "netbt", "nbtcp"], &["nbt"]),
     (&["cores", "cpus", "processor"], &["cpu"]),
     (&["size", "space"], &["capacity"]),
     (&["reg", "registry_file", "hive"], &["registry"]),
     (&["skew", "clock_skew", "clock_offset"], &["offset", "clock_jump", "clock"]),
-    // Name servers.
-    (
-        &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],
-        &["partners", "partner"],
-    ),
-    (
-        &["ttl", "refresh", "refresh_interval", "refreshinterval", "lease", "renewal"],
-        &["renewal_interval", "initial_refresh"],
-    ),
-    (&["replication_interval", "sync_interval"], &["pull_interval"]),
-    (&["static", "static_mappings", "mappings", "records"], &["statics"]),
-    (&["hosts_file", "lmhosts_file"], &["lmhosts"]),
-    (&["retries", "attempts", "tries", "max_retries"], &["server_tries", "challenge_tries"]),
-    (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
-    // Clusters.
-    (&["owner"], &["group_owner"]),
-    (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
-    (&["offline", "take_offline"], &["offline_group"]),
-    (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
-    (&["witness", "quorum_disk"], &["quorum"]),
-    (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
-    (&["kind"], &["type"]),
-    (&["type"], &["kind", "node_type"]),
-    (&["node", "nodetype", "mode"], &["node_type"]),
-    (&["disks", "storage", "volumes", "volume"], &["disk"]),
     // When.
     (
         &[
@@ -125,12 +87,9 @@ const OTHER_WORDS: &[(&[&str], &[&str])] = &[
     (&["stop", "stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
     (
         &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
-        &["lasts", "within", "duration", "server_timeout", "challenge_interval", "every"],
+        &["lasts", "within", "duration", "every"],
     ),
-    (
-        &["interval", "repeat", "repeats", "frequency", "each", "period"],
-        &["every", "pull_interval"],
-    ),
+    (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["every"]),
     (&["deadline", "by", "eventually_within"], &["within"]),
     // What happens.
     (&["kill", "die", "fail", "failure", "down", "host_down", "node_down", "crashes"], &["crash"]),
@@ -143,13 +102,9 @@ const OTHER_WORDS: &[(&[&str], &[&str])] = &[
     (&["unplug", "cut_link", "linkdown", "link_failure"], &["link_down"]),
     (&["slow_io", "io_delay"], &["slow_disk"]),
     (&["enospc", "fill_disk", "no_space"], &["full_disk"]),
-    (&["failover", "move"], &["move_group", "roam", "roaming"]),
-    (&["ping", "resolve", "nslookup", "nbtstat", "query", "queries"], &["lookup", "lookups"]),
-    (&["login", "logon"], &["log_on"]),
     (&["set", "edit", "change"], &["set_registry"]),
-    (&["import"], &["import_reg", "import_lmhosts"]),
+    (&["import"], &["import_reg"]),
     (&["delete"], &["delete_registry"]),
-    (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
     (&["traffic", "load", "application", "applications", "apps"], &["workload"]),
     (&["targets", "target", "destinations"], &["names", "hosts", "to"]),
     (&["distribution"], &["law"]),
@@ -162,9 +117,6 @@ const OTHER_WORDS: &[(&[&str], &[&str])] = &[
     (&["eventually"], &["goal"]),
     (&["throughout", "invariant"], &["always"]),
     (&["sometimes", "once"], &["reach"]),
-    (&["success", "success_rate", "availability"], &["lookup_success"]),
-    (&["response_time", "lookup_latency"], &["lookup_time"]),
-    (&["converged", "consistent", "in_sync"], &["databases_agree"]),
     (&["max", "maximum", "less_than", "below", "lt", "under"], &["at_most"]),
     (&["min", "minimum", "more_than", "above", "gt", "over"], &["at_least"]),
     (&["title", "label", "description", "id"], &["label", "title", "always"]),
@@ -191,7 +143,8 @@ pub enum Lead {
 /// What a word of another tool is here, the likeliest first.
 pub fn meanings(word: &str) -> impl Iterator<Item = &'static str> {
     let word = word.trim().to_lowercase().replace([' ', '-'], "_");
-    let all = OTHER_WORDS.iter().filter(move |(words, _)| words.contains(&word.as_str()));
+    let all = OTHER_WORDS.iter().chain(protocols().flat_map(|protocol| protocol.other_words));
+    let all = all.filter(move |(words, _)| words.contains(&word.as_str()));
     all.flat_map(|(_, keys)| *keys).copied()
 }
 
@@ -253,7 +206,7 @@ mod tests {
             Kind::Word(words) => words.contains(&word),
             _ => false,
         };
-        for (words, keys) in OTHER_WORDS {
+        for (words, keys) in OTHER_WORDS.iter().chain(protocols().flat_map(|p| p.other_words)) {
             for key in *keys {
                 let there = all.iter().any(|table| {
                     let mut keys = table.all_keys();

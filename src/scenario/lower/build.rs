@@ -5,7 +5,7 @@ use crate::scenario::diagnose::{Mistake, Mistakes};
 use crate::scenario::document::{Entry, Node, Span, Table, Value};
 use crate::scenario::explain::Words;
 use crate::scenario::plan::Plan;
-use crate::scenario::types::{FaultRef, HostRef, KbPlan, StepRef, SubnetRef};
+use crate::scenario::types::{FaultRef, HostRef, KbPlan, StepRef};
 use crate::scenario::values;
 use crate::scenario::values::is_article;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,14 +41,12 @@ pub struct Build<'a> {
     pub(super) islands: Vec<usize>,
     /// Which host entry of the file each group comes from.
     pub(super) group_entries: Vec<usize>,
-    /// Routers, by their entry, that are also hosts.
-    pub(super) router_hosts: Vec<(usize, HostRef)>,
     /// While the key of a service is read: the hosts that get it.
     pub(crate) installing: Vec<HostRef>,
     pub(super) fault_labels: BTreeMap<String, FaultRef>,
+    pub(super) step_labels: BTreeMap<String, StepRef>,
     /// Labels of faults and steps by what measures make of them, which knows no case and no punctuation.
     pub(super) plain_labels: BTreeMap<String, String>,
-    pub(super) step_labels: BTreeMap<String, StepRef>,
     /// Where the fault or step stands that is being read.
     pub(super) reading: Span,
     /// Faults and steps of which perhaps nothing comes.
@@ -58,7 +56,7 @@ pub struct Build<'a> {
 impl<'a> Build<'a> {
     /// Entries of a table of named things at the top of the file.
     pub(crate) fn named(&self, key: &str) -> &'a [Entry] {
-        self.root.get(key).and_then(Node::table).map_or(&[], |t| t.entries.as_slice())
+        &self.root.inner(key).entries
     }
 
     /// Entries of a list of tables at the top of the file, those that are tables. What is no list is a
@@ -100,6 +98,18 @@ impl<'a> Build<'a> {
         self.plan.by_group().filter_map(entry).collect()
     }
 
+    /// The entries of hosts, each with all that are made from it.
+    pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostRef>)> {
+        let mut all =
+            Vec::from_iter(self.named("host").iter().map(|e| (e.node.keys(), Vec::new())));
+        for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
+            if let Some((_, hosts)) = all.get_mut(self.group_entries[own.group.index()]) {
+                hosts.push(host);
+            }
+        }
+        all
+    }
+
     /// What is planned so far, in words.
     pub(crate) fn words(&self) -> Words<'_> {
         Words { plan: &self.plan }
@@ -129,8 +139,8 @@ impl<'a> Build<'a> {
     pub(crate) fn in_run(&mut self, time: SimTime, span: Span) {
         let end = SimTime::ZERO + self.plan.duration;
         if time > end {
-            let mistake = Mistake::new(span, format!("{time} is after the end of the run"));
-            self.out.add(mistake.hint(format!("the run ends at {end}")));
+            let message = format!("{time} is after the end of the run");
+            self.out.refuse(span, message, format!("the run ends at {end}"));
         }
     }
 
@@ -138,8 +148,8 @@ impl<'a> Build<'a> {
     pub(crate) fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
-            let mistake = Mistake::new(node.span, "the run is over when this begins");
-            self.out.add(mistake.hint(format!("the run ends at {time}")));
+            let message = "the run is over when this begins";
+            self.out.refuse(node.span, message, format!("the run ends at {time}"));
         }
         Some(time)
     }
@@ -151,8 +161,7 @@ impl<'a> Build<'a> {
         if let Some(node) = table.get("until")
             && until <= from
         {
-            let mistake = Mistake::new(node.span, "it ends before it begins");
-            self.out.add(mistake.hint(format!("it begins at {from}")));
+            self.out.refuse(node.span, "it ends before it begins", format!("it begins at {from}"));
         }
         (from, until)
     }
@@ -167,8 +176,8 @@ impl<'a> Build<'a> {
         let also = table.items("also").iter();
         for node in table.get("article").into_iter().chain(also) {
             let Some(article) = node.text().filter(|text| !is_article(text)) else { continue };
-            let mistake = Mistake::new(node.span, format!("`{article}` is no article"));
-            self.out.add(mistake.hint("write Q and five or six digits"));
+            let message = format!("`{article}` is no article");
+            self.out.refuse(node.span, message, "write Q and five or six digits");
         }
         self.plan.kb = Some(KbPlan {
             article: text("article"),
@@ -179,11 +188,5 @@ impl<'a> Build<'a> {
             cure: list("cure"),
             harm: list("harm"),
         });
-    }
-}
-
-impl SubnetRef {
-    pub(super) fn of(index: usize) -> SubnetRef {
-        SubnetRef(index as u32)
     }
 }

@@ -2,9 +2,11 @@
 
 use super::Build;
 use super::build::Why;
+use crate::net::LinkId;
 use crate::scenario::diagnose::Mistake;
+use crate::scenario::document::Node;
 use crate::scenario::facts::{Boots, Moves};
-use crate::scenario::types::{HostRef, LinkRef};
+use crate::scenario::types::HostRef;
 use crate::scenario::world_plan::Boot;
 use std::collections::BTreeMap;
 
@@ -40,45 +42,30 @@ impl Build<'_> {
             && !boots.any(|(_, boots)| boots.0.contains(&host))
     }
 
-    /// Why nothing comes of a fault of links behind which nobody stands.
-    pub(crate) fn idle_links(&self, links: &[LinkRef]) -> Why {
-        let message = "this fault does nothing: no host stands behind the link".to_string();
-        let all_blind = links.iter().all(|link| self.is_blind(*link));
-        all_blind.then_some((message, "nobody's packets cross it"))
+    /// The links that a fault names, and the same in words. Nothing comes of it if nobody stands behind them.
+    pub(crate) fn hit_links(&mut self, node: &Node) -> (Vec<LinkId>, String) {
+        let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
+        let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
+        let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");
+        let same = links.clone();
+        self.idle_if(move |build| {
+            let message = "this fault does nothing: no host stands behind the link".to_string();
+            let all_blind = same.iter().all(|link| build.is_blind(*link));
+            all_blind.then_some((message, "nobody's packets cross it"))
+        });
+        (links, format!("link {named}"))
     }
 
     /// Whether nobody stands behind one end of a link, now or after a move.
-    fn is_blind(&self, link: LinkRef) -> bool {
+    fn is_blind(&self, link: LinkId) -> bool {
         if self.plan.facts::<Moves>().next().is_some() {
             return false;
         }
-        self.plan.links[link.index()].ends.iter().any(|&end| {
-            // Every router that can be reached from this end without the link.
-            let mut found = vec![end.index()];
-            let mut next = 0;
-            while let Some(&router) = found.get(next) {
-                next += 1;
-                let others = self.plan.links.iter().enumerate();
-                let others = others.filter(|(other, _)| *other != link.index());
-                let linked = others.filter(|(_, l)| l.ends.iter().any(|e| e.index() == router));
-                let mut near: Vec<usize> =
-                    linked.flat_map(|(_, l)| l.ends.map(|end| end.index())).collect();
-                let here = &self.plan.routers[router].attached;
-                near.extend((0..self.plan.routers.len()).filter(|&other| {
-                    let there = &self.plan.routers[other].attached;
-                    there.iter().any(|(subnet, _)| here.iter().any(|(own, _)| own == subnet))
-                }));
-                near.retain(|router| !found.contains(router));
-                near.sort_unstable();
-                near.dedup();
-                found.append(&mut near);
-            }
-            let stands = |subnet| {
-                self.plan.hosts.iter().any(|host| {
-                    host.subnet == subnet || host.interfaces.iter().any(|i| i.subnet == subnet)
-                })
-            };
-            !found.iter().any(|&r| self.plan.routers[r].attached.iter().any(|&(s, _)| stands(s)))
+        let islands = self.islands(Some(link));
+        self.plan.links[link.index()].ends.iter().any(|end| {
+            let island = islands[self.plan.subnets.len() + end.index()];
+            let mut adapters = self.plan.hosts.iter().flat_map(|host| host.adapters());
+            !adapters.any(|(subnet, _)| islands[subnet.index()] == island)
         })
     }
 }

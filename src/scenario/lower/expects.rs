@@ -7,12 +7,11 @@ use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table};
 use crate::scenario::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::scenario::language::EXPECT;
-use crate::scenario::limits::CountRange;
+use crate::scenario::limits::{Bounds, CountRange};
+use crate::scenario::parameters::Setting;
+use crate::scenario::types::Span;
 use crate::scenario::values;
 use std::sync::Arc;
-
-/// A kind of expectation that holds over a period.
-type MakeKind = fn(Period) -> ExpectKind;
 
 impl Build<'_> {
     pub(super) fn expects(&mut self) {
@@ -22,7 +21,11 @@ impl Build<'_> {
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");
                 if !condition.is_about_lookups() {
-                    self.misplaced(table, "lookups_min", "only a condition about look-ups has it");
+                    self.misplaced(
+                        table,
+                        &["lookups_min"],
+                        "only a condition about look-ups has it",
+                    );
                 }
                 let expect = ExpectPlan { name, kind, condition, lookups_min };
                 self.plan.expects.push(Arc::new(expect));
@@ -32,30 +35,25 @@ impl Build<'_> {
 
     fn expect_kind(&mut self, node: &Node, table: &Table) -> Option<(String, ExpectKind)> {
         if let Some(name) = table.text("goal") {
-            for key in ["from", "until"] {
-                self.misplaced(table, key, "a goal has `after`, `within` and `stays`");
-            }
+            self.misplaced(table, &["from", "until"], "a goal has `after`, `within` and `stays`");
             let kind = self.goal(node, table);
             return Some((name.to_string(), kind?));
         }
         if !says(table, "goal", &EXPECT) {
-            for key in ["after", "within", "stays"] {
-                self.misplaced(table, key, "only a goal has it; use `from` and `until`");
-            }
+            self.misplaced(
+                table,
+                &["after", "within", "stays"],
+                "only a goal has it; use `from` and `until`",
+            );
         }
         if table.get("measure").is_some() {
-            for key in ["from", "until"] {
-                self.misplaced(table, key, "a measure is of the whole run");
-            }
+            self.misplaced(table, &["from", "until"], "a measure is of the whole run");
         }
         let period = self.period(table);
-        let kinds: [(&str, MakeKind); 3] = [
-            ("never", ExpectKind::Never),
-            ("always", ExpectKind::Always),
-            ("reach", ExpectKind::Reach),
-        ];
-        let (name, kind) = kinds.iter().find_map(|(key, kind)| Some((table.text(key)?, kind)))?;
-        Some((name.to_string(), kind(period)))
+        let kinds =
+            [ExpectKind::Never(period), ExpectKind::Always(period), ExpectKind::Reach(period)];
+        let mut all = ["never", "always", "reach"].into_iter().zip(kinds);
+        all.find_map(|(key, kind)| Some((table.text(key)?.to_string(), kind)))
     }
 
     /// `from` and `until`; a period of which nothing can be left is a mistake.
@@ -71,7 +69,7 @@ impl Build<'_> {
         {
             let message = format!("nothing of the run is left after {}", begins.earliest);
             let hint = format!("the run ends at {end}");
-            self.out.add(Mistake::new(node.span, message).hint(hint));
+            self.out.refuse(node.span, message, hint);
         }
         if let (Some(begins), Some(ends)) = (self.when(from), self.when(until))
             && let Some(node) = table.get("until")
@@ -83,19 +81,15 @@ impl Build<'_> {
         Period { from, until }
     }
 
-    fn misplaced(&mut self, table: &Table, key: &str, hint: &str) {
-        if let Some(entry) = table.entries.iter().find(|e| e.key == key) {
-            let mistake = Mistake::new(entry.key_span, format!("`{key}` does not belong here"));
-            self.out.add(mistake.hint(hint));
+    fn misplaced(&mut self, table: &Table, keys: &[&str], hint: &str) {
+        for entry in table.entries.iter().filter(|entry| keys.contains(&&*entry.key)) {
+            self.out.refuse(entry.key_span, format!("`{}` does not belong here", entry.key), hint);
         }
     }
 
     fn goal(&mut self, node: &Node, table: &Table) -> Option<ExpectKind> {
         // Looked at whatever else is wrong: one mistake does not hide the other.
-        let after = match table.get("after") {
-            Some(node) => self.moment(node),
-            None => Some(Moment::At(SimTime::ZERO)),
-        };
+        let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
             let mistake = Mistake::new(self.label_span(node, table), "a goal needs a deadline");
             self.out.add(mistake.note("write within = \"30min\", and after = \"heal\" or a time"));
@@ -106,9 +100,22 @@ impl Build<'_> {
         let stays = table.parse("stays", values::duration);
         self.deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
         if table.get("measure").is_some() {
-            self.misplaced(table, "goal", "a measure is of the whole run: write `always`");
+            self.misplaced(table, &["goal"], "a measure is of the whole run: write `always`");
         }
         Some(ExpectKind::Goal { after, within, stays })
+    }
+
+    /// `at_least` and `at_most`; `what` needs one of them, which is said at `span`.
+    pub(crate) fn bounds<T: Setting>(
+        &mut self,
+        table: &Table,
+        what: &str,
+        span: Span,
+    ) -> Bounds<T> {
+        if table.get("at_least").or(table.get("at_most")).is_none() {
+            self.out.refuse(span, format!("{what} needs a limit"), "add at_most or at_least");
+        }
+        Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
     }
 
     /// A range of numbers from two keys; complains if neither is there but one is needed.
@@ -121,15 +128,11 @@ impl Build<'_> {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
         if needed && table.get(low).is_none() && table.get(high).is_none() {
-            let span = table.entries.first().map(|e| e.key_span).unwrap_or_default();
-            let mistake = Mistake::new(span, "nothing is said about the number");
-            self.out.add(mistake.hint(format!("add {high} or {low}")));
+            let message = "nothing is said about the number";
+            self.out.refuse(table.start(), message, format!("add {high} or {low}"));
         }
-        if let (Some(from), Some(to), Some(node)) =
-            (within.at_least, within.at_most, table.get(high))
-            && from > to
-        {
-            self.mistake(node.span, format!("`{high}` is below `{low}`"));
+        if within.at_least.zip(within.at_most).is_some_and(|(from, to)| from > to) {
+            self.mistake(table.span(high), format!("`{high}` is below `{low}`"));
         }
         within
     }

@@ -7,7 +7,7 @@ use crate::scenario::check::says;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Table, Value};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
-use crate::scenario::language::FAULT;
+use crate::scenario::language::{FAULT, Kind, tables_of};
 use crate::scenario::types::FaultRef;
 use crate::scenario::values;
 
@@ -96,10 +96,7 @@ impl Build<'_> {
             self.mistake(span, "a fault takes only one of `at` and `between`");
         }
         if let (Some(until_node), None) = (table.get("until"), table.get("every")) {
-            self.out.add(
-                Mistake::new(until_node.span, "`until` belongs to `every`")
-                    .hint("use `lasts` instead"),
-            );
+            self.out.refuse(until_node.span, "`until` belongs to `every`", "use `lasts` instead");
         }
         if let (Some(node), Some(every)) = (table.get("every"), every) {
             if every.low.is_zero() {
@@ -109,8 +106,8 @@ impl Build<'_> {
             let until = until.unwrap_or(SimTime::ZERO + self.plan.duration);
             if until <= first {
                 let span = table.get("until").unwrap_or(node).span;
-                let mistake = Mistake::new(span, "it ends before it begins");
-                self.out.add(mistake.hint(format!("the first is at {first}")));
+                let message = "it ends before it begins";
+                self.out.refuse(span, message, format!("the first is at {first}"));
             }
             return Some(FaultSchedule::Every { first, every, until });
         }
@@ -147,8 +144,13 @@ pub fn made_label(table: &Table) -> String {
     let target = match entry.node.table() {
         None => texts(&entry.node),
         Some(inner) => {
-            let keys = ["hosts", "on", "from", "to", "network", "nodes", "disk", "service"];
-            let there = keys.iter().filter_map(|key| inner.get(key));
+            // Those of its keys that name something.
+            let tables = FAULT.find(&entry.key).into_iter().flat_map(|key| tables_of(&key.kind));
+            let keys = tables.flat_map(|table| table.keys);
+            let keys = keys.filter(|key| {
+                matches!(key.kind, Kind::Hosts | Kind::Ref(_) | Kind::Refs(_) | Kind::Text)
+            });
+            let there = keys.filter_map(|key| inner.get(key.name));
             there.map(texts).collect::<Vec<_>>().join(" ")
         }
     };

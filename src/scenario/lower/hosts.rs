@@ -3,31 +3,23 @@
 use super::Build;
 use super::names::in_capitals;
 use crate::base::SimTime;
-use crate::protocols::setups;
+use crate::net::SubnetId;
+use crate::protocols::{protocols, setups};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Entry, Table};
-use crate::scenario::expand::{Expanded, expand, label};
+use crate::scenario::expand::{Expanded, label};
 use crate::scenario::language::{CPU_PARAMETERS, DISK_PARAMETERS};
-use crate::scenario::types::{GroupRef, HostRef, SubnetRef};
+use crate::scenario::types::{GroupRef, HostRef};
 use crate::scenario::values;
 use crate::scenario::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use crate::sim::disk::DiskParams;
 use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
-use std::ops::Range;
 
 impl Build<'_> {
     pub(super) fn hosts(&mut self) {
         for (index, entry) in self.named("host").iter().enumerate() {
-            let mut names = match expand(&entry.key) {
-                Ok(names) => names,
-                Err(unfit) => {
-                    let mistake =
-                        Mistake::new(entry.key_span, format!("bad template `{}`", entry.key));
-                    self.out.add(mistake.hint(unfit.why));
-                    continue;
-                }
-            };
+            let Some(mut names) = self.template(&entry.key, entry.key_span) else { continue };
             let Some(table) = entry.node.table() else { continue };
             if let (Some(count), Some(node)) = (table.count("count"), table.get("count")) {
                 if count > names.len() as u64 {
@@ -38,7 +30,7 @@ impl Build<'_> {
             }
             let subnet = table.get("on").and_then(|node| self.subnet(node));
             // A subnet that is missing or unknown has been reported; any other keeps the host known.
-            let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetRef(0)));
+            let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
             let group = group(entry, table);
             for (n, made) in names.iter().enumerate() {
@@ -46,31 +38,22 @@ impl Build<'_> {
                     self.plan.groups.push(group.clone());
                     self.group_entries.push(index);
                 }
-                let group = GroupRef(self.plan.groups.len() as u32 - 1);
-                self.add_host(entry, table, made, names.len(), group, subnet);
+                self.add_host(entry, made, names.len(), subnet);
             }
         }
     }
 
-    fn add_host(
-        &mut self,
-        entry: &Entry,
-        table: &Table,
-        made: &Expanded,
-        count: usize,
-        group: GroupRef,
-        subnet: SubnetRef,
-    ) {
+    fn add_host(&mut self, entry: &Entry, made: &Expanded, count: usize, subnet: SubnetId) {
+        let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
         if !self.claim(&made.name, "host", entry.key_span) {
             return;
         }
         let fill = |text: &str| text.replace("{n}", &made.number);
         let computer = in_capitals(&table.text("computer").map_or(made.name.clone(), fill));
-        let span = table.get("computer").map_or(entry.key_span, |n| n.span);
+        let span = table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
         if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
-            let mistake = Mistake::new(span, error.to_string());
-            self.out.add(mistake.hint("set `computer` to a shorter one"));
+            self.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = &self.plan.hosts[other.index()].name;
             let message = format!("computer name {computer} is already that of host `{other}`");
@@ -106,12 +89,10 @@ impl Build<'_> {
 
     /// Addresses: those the file gives first, then routers, then the other hosts in file order.
     pub(super) fn assign_addresses(&mut self) {
-        let mut next = 0;
-        for entry in self.named("host") {
-            let hosts = self.next_hosts(&mut next, &entry.key);
-            let Some(node) = entry.node.table().and_then(|t| t.get("address")) else { continue };
+        for (table, hosts) in self.hosts_by_entry() {
+            let Some(node) = table.get("address") else { continue };
             let Some(start) = node.text().and_then(|t| values::address(t).ok()) else { continue };
-            for (n, host) in hosts.enumerate() {
+            for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
                 let bits = start.to_bits().saturating_add(n as u32);
                 let (subnet, owner) = self.owner_of(host);
                 let address = Ipv4Addr::from_bits(bits);
@@ -121,61 +102,46 @@ impl Build<'_> {
                 self.plan.hosts[host].address = address;
             }
         }
-        self.given_interfaces();
+        self.interfaces(true);
         self.address_routers();
         self.address_others();
-        self.other_interfaces();
+        self.interfaces(false);
     }
 
-    /// The hosts from `next` on that were made from this template; hosts stand in the order of the file.
-    pub(super) fn next_hosts(&self, next: &mut usize, template: &str) -> Range<usize> {
-        let first = *next;
-        while *next < self.plan.hosts.len()
-            && self.plan.group_of(HostRef(*next as u32)).template == template
-        {
-            *next += 1;
-        }
-        first..*next
-    }
-
-    fn owner_of(&self, host: usize) -> (SubnetRef, String) {
+    fn owner_of(&self, host: usize) -> (SubnetId, String) {
         let host = &self.plan.hosts[host];
         (host.subnet, format!("host `{}`", host.name))
     }
 
     fn address_others(&mut self) {
-        self.given_out = self.given_out();
+        let mut entries = self.hosts_by_entry();
+        let ranges = entries.iter().flat_map(|(host, _)| protocols().map(|p| (p.gives_out)(host)));
+        self.given_out = ranges.flatten().collect();
+        // One that the file gives and that could not be had has been reported; others come in the run.
+        entries.retain(|(host, _)| {
+            host.get("address").is_none() && !protocols().any(|p| (p.brings_address)(host))
+        });
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
-        for host in 0..self.plan.hosts.len() {
-            let (subnet, owner) = self.owner_of(host);
-            let entry_has_address = || {
-                let template = &self.plan.group_of(HostRef(host as u32)).template;
-                let entry = self.named("host").iter().find(|e| &e.key == template);
-                entry.and_then(|e| e.node.table()).is_some_and(|table| {
-                    table.get("address").is_some() || self.is_address_brought(table)
-                })
-            };
-            let known = !self.plan.subnets[subnet.index()].network.is_unspecified();
-            if !self.plan.hosts[host].address.is_unspecified() || full[subnet.index()] || !known {
+        for host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
+            let (subnet, owner) = self.owner_of(host.index());
+            let prefix = self.plan.subnets[subnet.index()].prefix;
+            if full[subnet.index()] || prefix.network().is_unspecified() {
                 continue;
             }
-            if entry_has_address() {
-                continue; // it could not be had, which has been reported, or comes later
-            }
             if let Some(address) = self.free_address(subnet, &owner) {
-                self.plan.hosts[host].address = address;
+                self.plan.hosts[host.index()].address = address;
                 continue;
             }
             full[subnet.index()] = true;
-            let template = self.plan.group_of(HostRef(host as u32)).template.clone();
-            let span = self.named("host").iter().find(|e| e.key == template).map(|e| e.key_span);
-            let plan = &self.plan.subnets[subnet.index()];
-            let room = (1u64 << (32 - plan.prefix)) - 2;
-            let text = format!("{}/{}", plan.network, plan.prefix);
-            let message = format!("subnet `{}` ({text}) is full", plan.name);
+            let (name, room) =
+                (&self.plan.subnets[subnet.index()].name, !prefix.netmask().to_bits() - 1);
             let hint =
-                format!("it has {room} addresses, `{}` does not fit", self.plan.hosts[host].name);
-            self.out.add(Mistake::new(span.unwrap_or_default(), message).hint(hint));
+                format!("it has {room} addresses, `{}` does not fit", self.plan.name_of(host));
+            self.out.refuse(
+                self.span_of(host),
+                format!("subnet `{name}` ({prefix}) is full"),
+                hint,
+            );
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::Build;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Table};
+use crate::scenario::document::Table;
 use crate::scenario::types::HostRef;
 use crate::scenario::world_plan::HostPlan;
 
@@ -60,9 +60,8 @@ impl<'a> Build<'a> {
             table.entries.iter().map(|entry| entry.key.clone()).chain(inner).collect()
         };
         let tables = ["vary", "small"].into_iter().filter_map(|key| self.root.get(key)?.table());
-        let kb = self.root.get("kb").and_then(Node::table);
-        let kb = kb.into_iter().flat_map(|kb| ["cure", "harm"].map(|key| kb.items(key)));
-        let kb = kb.flatten().filter_map(|node| node.text().map(str::to_string));
+        let kb = ["cure", "harm"].into_iter().flat_map(|key| self.root.inner("kb").items(key));
+        let kb = kb.filter_map(|node| node.text().map(str::to_string));
         let mut all = tables.flat_map(texts).chain(kb);
         all.any(|text| text.replace('"', "").starts_with(path))
     }

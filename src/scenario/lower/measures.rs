@@ -3,13 +3,14 @@
 
 use super::Build;
 use crate::measure::catalogue;
-use crate::measure::definition::{Definition, slug};
+use crate::measure::definition::{Definition, Needs, slug};
 use crate::protocols::setups;
 use crate::scenario::condition::Measured;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Node, Table, Value};
+use crate::scenario::document::{Node, Table};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::limits::{Figure, Limit, LimitValue};
+use crate::scenario::types::Span;
 use crate::scenario::values;
 
 /// Names shown of a thing that a measure is about.
@@ -20,50 +21,43 @@ impl Build<'_> {
     pub(crate) fn measure(&mut self, table: &Table) -> Option<Measured> {
         let node = table.get("name")?;
         let name = node.text()?;
-        let figure = match table.text("figure") {
-            Some("count") => Figure::Count,
-            Some("min") => Figure::Min,
-            Some("p50") => Figure::P50,
-            Some("p90") => Figure::P90,
-            Some("p99") => Figure::P99,
-            _ => Figure::Max,
-        };
-        if table.get("at_least").is_none() && table.get("at_most").is_none() {
-            let span = table.entries.first().map(|e| e.key_span).unwrap_or_default();
-            let mistake = Mistake::new(span, "a measure needs a limit");
-            self.out.add(mistake.hint("add at_most or at_least"));
-        }
+        let figure = table.value("figure").unwrap_or_default();
+        let said = self.bounds(table, "a measure", table.start());
         let definition = self.measure_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
-            let mistake = Mistake::new(node.span, format!("`{name}` is one number"));
-            self.out.add(mistake.hint("it has no other figures: leave `figure` out"));
+            let message = format!("`{name}` is one number");
+            self.out.refuse(node.span, message, "it has no other figures: leave `figure` out");
         }
-        let limit = |build: &mut Self, key: &str| match figure {
-            Figure::Count => build.limit(table.get(key)?, "how many values `", name, "1"),
-            _ => build.limit(table.get(key)?, "`", name, definition.unit),
+        let (what, unit) = match figure {
+            Figure::Count => (format!("how many values `{name}` has"), "1"),
+            _ => (format!("`{name}`"), definition.unit),
         };
-        let limit = Limit { at_least: limit(self, "at_least"), at_most: limit(self, "at_most") };
+        let at_least = self.limit(said.at_least, table.span("at_least"), &what, unit);
+        let limit = Limit {
+            at_least,
+            at_most: self.limit(said.at_most, table.span("at_most"), &what, unit),
+        };
         Some(Measured { name: name.to_string(), figure, limit })
     }
 
     /// A limit, which has to be in the unit of its measure.
-    fn limit(&mut self, node: &Node, of: &str, name: &str, unit: &str) -> Option<LimitValue> {
-        let value = match node.value {
-            Value::Integer(number) => LimitValue::Count(u64::try_from(number?).ok()?),
-            _ => values::limit(node.text()?).ok()?,
-        };
-        let (wanted, write) = match (unit, value) {
-            ("s", LimitValue::Duration(_)) | ("%", LimitValue::Share(_)) => return Some(value),
+    fn limit(
+        &mut self,
+        value: Option<LimitValue>,
+        at: Span,
+        what: &str,
+        unit: &str,
+    ) -> Option<LimitValue> {
+        let (wanted, write) = match (unit, value?) {
+            ("s", LimitValue::Duration(_)) | ("%", LimitValue::Share(_)) => return value,
             ("s", LimitValue::Count(n)) => ("a time", format!("write \"{n}s\"")),
             ("s", _) => ("a time", "write one such as \"5s\"".into()),
             ("%", LimitValue::Count(n)) if n <= 100 => ("a share", format!("write \"{n}%\"")),
             ("%", _) => ("a share", "write one such as \"95%\"".into()),
-            (_, LimitValue::Count(_)) => return Some(value),
+            (_, LimitValue::Count(_)) => return value,
             _ => ("a number", "write one, without a unit".into()),
         };
-        let has = if of.len() > 1 { "` has" } else { "`" };
-        let mistake = Mistake::new(node.span, format!("{of}{name}{has} is {wanted}"));
-        self.out.add(mistake.hint(write));
+        self.out.refuse(at, format!("{what} is {wanted}"), write);
         None
     }
 
@@ -75,7 +69,10 @@ impl Build<'_> {
         if let Some(definition) = catalogue::all().find(fits) {
             let parts = definition.parts(name).unwrap_or_default();
             let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
-            let lacks = setups().find_map(|p| p.lacks(&self.plan, definition.needs, &faults));
+            let lacks = match definition.needs {
+                Needs::LookUps => (!self.plan.has_lookups()).then_some("nobody looks a name up"),
+                needs => setups().find_map(|setup| setup.lacks(&self.plan, needs, &faults)),
+            };
             if let Some(why) = lacks {
                 let message = format!("this scenario never measures `{name}`");
                 let mistake = Mistake::new(node.span, message).hint(why);

@@ -32,8 +32,9 @@ use super::diagnose::Mistakes;
 use super::document::{Node, Span, Table};
 use super::plan::Plan;
 use super::setup::Pass;
-use super::values::{self};
+use super::values;
 use crate::base::{Digest, SimDuration};
+use crate::protocols::protocols;
 use crate::wire::CodePage;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,7 +76,6 @@ pub fn lower(
         next_address: Vec::new(),
         islands: Vec::new(),
         group_entries: Vec::new(),
-        router_hosts: Vec::new(),
         installing: Vec::new(),
         fault_labels: BTreeMap::new(),
         plain_labels: BTreeMap::new(),
@@ -93,7 +93,6 @@ pub fn lower(
     build.pass(Pass::Joined);
     build.pass(Pass::Settings);
     build.idle_registries();
-    build.services_of_routers();
     build.installed();
     build.workloads();
     build.faults();
@@ -104,6 +103,6 @@ pub fn lower(
     build.kb();
     build.without_effect();
     build.idle_keys();
-    build.checks();
+    protocols().flat_map(|p| p.checks).for_each(|check| check(&mut build));
     Plan { said: build.said.value(), ..build.plan }
 }

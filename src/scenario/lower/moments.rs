@@ -56,7 +56,7 @@ impl Build<'_> {
         if deadline > end {
             let message = format!("the deadline, {deadline}, is after the end of the run");
             let hint = format!("the run ends at {end}");
-            self.out.add(Mistake::new(node.span, message).hint(hint));
+            self.out.refuse(node.span, message, hint);
         } else if when.latest + length > end && !when.repeats {
             let latest = when.latest + length;
             let message =
@@ -111,8 +111,8 @@ impl Build<'_> {
             return None;
         };
         if self.plan.faults.get(fault.index())?.length().is_none() {
-            let mistake = Mistake::new(node.span, format!("the fault `{label}` never heals"));
-            self.out.add(mistake.hint("give it `lasts`"));
+            let message = format!("the fault `{label}` never heals");
+            self.out.refuse(node.span, message, "give it `lasts`");
         }
         Some(Moment::FaultHeals(fault))
     }

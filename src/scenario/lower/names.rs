@@ -1,12 +1,13 @@
 //! What texts refer to: hosts by name, pattern or words; addresses.
 
 use super::Build;
+use crate::net::SubnetId;
 use crate::protocols::setups;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
 use crate::scenario::document::{Node, Span, Table, text_node};
 use crate::scenario::expand;
 use crate::scenario::target::{Choose, HostTarget};
-use crate::scenario::types::{HostRef, SubnetRef};
+use crate::scenario::types::HostRef;
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -48,17 +49,12 @@ impl Build<'_> {
     /// A set of hosts, all of it.
     pub(crate) fn host_set(&mut self, node: &Node) -> Vec<HostRef> {
         let Some(target) = self.target(node) else { return Vec::new() };
-        match target.choose {
-            Choose::All => {}
-            Choose::One | Choose::Half | Choose::Count(_) => {
-                let mistake = Mistake::new(node.span, "only faults are drawn from a set");
-                self.out.add(mistake.hint("name the hosts"));
-            }
-            Choose::Whoever(_) => {
-                let mistake = Mistake::new(node.span, "nobody owns anything before the run");
-                self.out.add(mistake.hint("name the hosts"));
-            }
-        }
+        let message = match target.choose {
+            Choose::All => return target.hosts,
+            Choose::One | Choose::Half | Choose::Count(_) => "only faults are drawn from a set",
+            Choose::Whoever(_) => "nobody owns anything before the run",
+        };
+        self.out.refuse(node.span, message, "name the hosts");
         target.hosts
     }
 
@@ -66,8 +62,8 @@ impl Build<'_> {
     pub(crate) fn step_hosts(&mut self, node: &Node) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.choose, Choose::One | Choose::Half | Choose::Count(_)) {
-            let mistake = Mistake::new(node.span, "only faults are drawn from a set");
-            self.out.add(mistake.hint("name the hosts, or say who owns what"));
+            let message = "only faults are drawn from a set";
+            self.out.refuse(node.span, message, "name the hosts, or say who owns what");
         }
         Some(target)
     }
@@ -94,12 +90,13 @@ impl Build<'_> {
         } else if let Some(set) = setups().find_map(|setup| setup.select(self, text, span)) {
             set?
         } else if text.contains('{') {
-            return self.select_template(text, span);
+            let names = self.template(text, span)?;
+            return names.iter().map(|made| self.host(&text_node(&made.name, span))).collect();
         } else {
             let is_meant = |host: &HostRef| match text {
                 "hosts" => true,
                 "clients" => self.plan.group_of(*host).are_clients,
-                _ => expand::matches(text, &self.plan.hosts[host.index()].name),
+                _ => expand::matches(text, self.plan.name_of(*host)),
             };
             all.filter(is_meant).collect()
         };
@@ -112,25 +109,26 @@ impl Build<'_> {
         Some(found)
     }
 
-    fn select_template(&mut self, text: &str, span: Span) -> Option<Vec<HostRef>> {
-        let names = match expand::expand(text) {
-            Ok(names) => names,
-            Err(unfit) => {
-                self.out.add(Mistake::new(span, format!("bad template `{text}`")).hint(unfit.why));
-                return None;
-            }
-        };
-        let mut hosts = Vec::new();
-        for made in names {
-            match self.hosts_by_name.get(&made.name) {
-                Some(&host) => hosts.push(host),
-                None => {
-                    self.unknown_host(&made.name, span);
-                    return None;
-                }
-            }
-        }
-        Some(hosts)
+    /// The names that a template stands for.
+    pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::Expanded>> {
+        let names = expand::expand(text);
+        names
+            .map_err(|unfit| self.out.refuse(span, format!("bad template `{text}`"), unfit.why))
+            .ok()
+    }
+
+    /// Whether a text is meant for hosts: the name of one, a pattern, or words for a set.
+    pub(crate) fn means_hosts(&self, text: &str) -> bool {
+        self.hosts_by_name.contains_key(text)
+            || text.contains(['*', '{', ' '])
+            || self.sets().contains(&text)
+    }
+
+    fn sets(&self) -> Vec<&'static str> {
+        let mut sets = vec!["hosts", "clients", "subnet NAME"];
+        sets.extend(setups().flat_map(|setup| setup.sets(&self.plan)));
+        sets.sort_by_key(|set| set.ends_with("NAME"));
+        sets
     }
 
     fn unknown_host(&mut self, text: &str, span: Span) {
@@ -150,10 +148,7 @@ impl Build<'_> {
         });
         let mistake = Mistake::new(span, message).suggest(near.as_deref());
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
-        let mut sets = vec!["hosts", "clients", "subnet NAME"];
-        sets.extend(setups().flat_map(|setup| setup.sets(&self.plan)));
-        sets.sort_by_key(|set| set.ends_with("NAME"));
-        let sets = format!("or a set: {}, a pattern with *", sets.join(", "));
+        let sets = format!("or a set: {}, a pattern with *", self.sets().join(", "));
         self.out.add(mistake.note(hosts).note(sets));
     }
 
@@ -204,8 +199,8 @@ impl Build<'_> {
     }
 
     /// Subnets, if every item names one.
-    pub(crate) fn subnet_named(&self, name: &str) -> Option<SubnetRef> {
-        self.plan.subnets.iter().position(|s| s.name == name).map(SubnetRef::of)
+    pub(crate) fn subnet_named(&self, name: &str) -> Option<SubnetId> {
+        self.plan.subnets.iter().position(|s| s.name == name).map(|at| SubnetId(at as u32))
     }
 }
 

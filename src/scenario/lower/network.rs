@@ -2,12 +2,13 @@
 
 use super::Build;
 use crate::base::{Odds, SimDuration};
-use crate::net::{MediumConfig, RouterConfig};
-use crate::scenario::diagnose::{Basis, Mistake, nearest};
+use crate::net::{LinkId, MediumConfig, Prefix, RouterConfig, RouterId, SubnetId};
+use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Node, Span, Table};
-use crate::scenario::types::{DurationRange, LinkRef, RouterRef, SubnetRef};
+use crate::scenario::types::DurationRange;
 use crate::scenario::values;
 use crate::scenario::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
+use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
 
 /// What may wait for a slow line, in bytes, unless the file says otherwise.
@@ -21,29 +22,27 @@ impl Build<'_> {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
             }
-            let table = entry.node.table();
-            let node = table.map_or(Some(&entry.node), |t| t.get("network"));
+            let node = entry.node.or_key("network");
             let cidr = node.and_then(Node::text).and_then(|t| values::cidr(t).ok());
             // A placeholder keeps the name known; its mistake has been reported.
-            let (network, prefix) = cidr.unwrap_or((Ipv4Addr::UNSPECIFIED, 30));
+            let Some(prefix) = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)) else { continue };
             let fallback = DurationRange::fixed(SimDuration::from_micros(100));
-            let medium = medium(table.unwrap_or(&Table::default()), fallback);
-            let subnet = SubnetPlan { name: entry.key.clone(), network, prefix, medium };
-            let overlap = self.plan.subnets.iter().find(|other| {
-                cidr.is_some() && (other.contains(network) || subnet.contains(other.network))
-            });
-            if let (Some(other), Some(node)) = (overlap, node) {
-                let text = format!("{}/{}", other.network, other.prefix);
-                let message =
-                    format!("{network}/{prefix} overlaps with subnet `{}` ({text})", other.name);
-                self.mistake(node.span, message);
+            let medium = medium(entry.node.keys(), fallback);
+            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
+            let overlap = self.plan.subnets.iter().find(|other| other.prefix.overlaps(prefix));
+            if let (Some(SubnetPlan { name, prefix: other, .. }), Some(node)) =
+                (overlap, cidr.and(node))
+            {
+                self.mistake(
+                    node.span,
+                    format!("{prefix} overlaps with subnet `{name}` ({other})"),
+                );
             }
             self.next_address.push(0);
             self.plan.subnets.push(subnet);
         }
-        if self.plan.subnets.is_empty() && self.root.get("host").is_some() {
-            let span = self.root.entries.iter().find(|e| e.key == "host").map(|e| e.key_span);
-            let mistake = Mistake::new(span.unwrap_or_default(), "the scenario has no subnet");
+        if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
+            let mistake = Mistake::new(span, "the scenario has no subnet");
             self.out.add(mistake.note("write [subnet] and below it: office = \"10.1.0.0/24\""));
         }
     }
@@ -69,10 +68,8 @@ impl Build<'_> {
                 }
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
             }
-            let addresses = table.get("addresses").and_then(Node::table);
-            for entry in addresses.map_or(&[] as &[_], |t| t.entries.as_slice()) {
-                let subnet = self.plan.subnets.iter().position(|s| s.name == entry.key);
-                let subnet = subnet.map(SubnetRef::of);
+            for entry in &table.inner("addresses").entries {
+                let subnet = self.subnet_named(&entry.key);
                 let place = router.attached.iter_mut().find(|(s, _)| Some(*s) == subnet);
                 let Some((subnet, place)) = place else {
                     let message = format!("the router does not stand on `{}`", entry.key);
@@ -95,7 +92,7 @@ impl Build<'_> {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "link", entry.key_span);
             let Some(joins) = table.get("joins") else { continue };
-            let ends: Vec<RouterRef> =
+            let ends: Vec<RouterId> =
                 joins.items().iter().filter_map(|node| self.link_end(node)).collect();
             if joins.items().len() != 2 {
                 self.mistake(joins.span, "a link joins two routers or subnets");
@@ -111,31 +108,27 @@ impl Build<'_> {
                 medium: medium(table, fallback),
             });
         }
-        self.find_islands();
+        self.islands = self.islands(None);
     }
 
     /// The router a link ends at: the one named, or the only one of a subnet, made if there is none.
-    fn link_end(&mut self, node: &Node) -> Option<RouterRef> {
+    fn link_end(&mut self, node: &Node) -> Option<RouterId> {
         let name = node.text()?;
         if let Some(i) = self.plan.routers.iter().position(|r| r.name == name) {
-            return Some(RouterRef(i as u32));
+            return Some(RouterId(i as u32));
         }
-        let Some(i) = self.plan.subnets.iter().position(|s| s.name == name) else {
-            let known = self.plan.subnets.iter().map(|s| s.name.as_str());
-            let known = known.chain(self.plan.routers.iter().map(|r| r.name.as_str()));
-            let known: Vec<&str> = known.collect();
+        let Some(subnet) = self.subnet_named(name) else {
+            let subnets = self.plan.subnets.iter().map(|s| &s.name);
+            let known = Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|r| &r.name)));
             let mistake = Mistake::new(node.span, format!("unknown subnet or router `{name}`"));
-            let mistake = mistake.suggest(nearest(name, known.iter().copied()));
-            let mistake = mistake.note(format!("there is: {}", known.join(", ")));
-            self.out.add(mistake);
+            self.out.add(mistake.among(name, "there is", &known));
             return None;
         };
-        let subnet = SubnetRef::of(i);
         let stands_on = |r: &RouterPlan| r.attached.iter().any(|(s, _)| *s == subnet);
         let there: Vec<usize> =
             (0..self.plan.routers.len()).filter(|&r| stands_on(&self.plan.routers[r])).collect();
         match there.as_slice() {
-            [one] => Some(RouterRef(*one as u32)),
+            [one] => Some(RouterId(*one as u32)),
             [] => {
                 let router = RouterPlan {
                     name: format!("{name}-router"),
@@ -145,115 +138,96 @@ impl Build<'_> {
                 };
                 self.claim(&router.name, "router", node.span);
                 self.plan.routers.push(router);
-                Some(RouterRef(self.plan.routers.len() as u32 - 1))
+                Some(RouterId(self.plan.routers.len() as u32 - 1))
             }
             several => {
                 let names: Vec<&str> =
                     several.iter().map(|&r| self.plan.routers[r].name.as_str()).collect();
                 let message = format!("`{name}` has several routers");
                 let hint = format!("name one of them: {}", names.join(", "));
-                self.out.add(Mistake::new(node.span, message).hint(hint));
+                self.out.refuse(node.span, message, hint);
                 None
             }
         }
     }
 
-    /// Which subnets can reach each other at all: components over routers and links.
-    fn find_islands(&mut self) {
+    /// Which subnets, and behind them routers, reach each other `without` a link: those with the same number.
+    pub(super) fn islands(&self, without: Option<LinkId>) -> Vec<usize> {
         let subnets = self.plan.subnets.len();
-        let mut parent: Vec<usize> = (0..subnets + self.plan.routers.len()).collect();
-        fn root(parent: &[usize], mut at: usize) -> usize {
-            while parent[at] != at {
-                at = parent[at];
+        let mut all = UnionFind::new(subnets + self.plan.routers.len());
+        for (place, router) in (subnets..).zip(&self.plan.routers) {
+            for (subnet, _) in &router.attached {
+                all.union(place, subnet.index());
             }
-            at
         }
-        let mut pairs = Vec::new();
-        for (r, router) in self.plan.routers.iter().enumerate() {
-            pairs.extend(router.attached.iter().map(|(s, _)| (subnets + r, s.index())));
+        for (_, link) in (0..).zip(&self.plan.links).filter(|(at, _)| Some(LinkId(*at)) != without)
+        {
+            all.union(subnets + link.ends[0].index(), subnets + link.ends[1].index());
         }
-        for link in &self.plan.links {
-            pairs.push((subnets + link.ends[0].index(), subnets + link.ends[1].index()));
-        }
-        for (a, b) in pairs {
-            let (a, b) = (root(&parent, a), root(&parent, b));
-            parent[a.max(b)] = a.min(b);
-        }
-        self.islands = (0..subnets).map(|s| root(&parent, s)).collect();
+        all.into_labeling()
     }
 
     /// Whether packets can pass from one subnet to another.
-    pub(crate) fn reachable(&self, a: SubnetRef, b: SubnetRef) -> bool {
+    pub(crate) fn reachable(&self, a: SubnetId, b: SubnetId) -> bool {
         self.islands[a.index()] == self.islands[b.index()]
-    }
-
-    /// The links a value names.
-    pub(crate) fn links_named(&mut self, node: &Node) -> Vec<LinkRef> {
-        let names: Vec<String> = self.plan.links.iter().map(|link| link.name.clone()).collect();
-        self.refs(node, "link", &names).into_iter().map(LinkRef).collect()
     }
 
     /// The places, among these names, of those that a value names.
     pub(crate) fn refs(&mut self, node: &Node, what: &str, names: &[String]) -> Vec<u32> {
-        let mut found = Vec::new();
         if node.items().is_empty() {
             self.mistake(node.span, format!("this names no {what}"));
         }
-        for item in node.items() {
-            let Some(text) = item.text() else { continue };
-            match names.iter().position(|n| n == text) {
-                Some(i) => found.push(i as u32),
-                None => {
-                    let mistake = Mistake::new(item.span, format!("unknown {what} `{text}`"));
-                    let near = nearest(text, names.iter().map(String::as_str));
-                    let known = match names.is_empty() {
-                        true => format!("the scenario has no {what}"),
-                        false => format!("{what}s: {}", names.join(", ")),
-                    };
-                    self.out.add(mistake.suggest(near).note(known));
-                }
-            }
+        let none = format!("the scenario has no {what}");
+        node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
+    }
+
+    /// The place of the one that a text names. `none` is what is said where there are none at all.
+    pub(crate) fn one_of(
+        &mut self,
+        node: &Node,
+        what: &str,
+        names: &[String],
+        none: &str,
+    ) -> Option<u32> {
+        let text = node.text()?;
+        let found = names.iter().position(|name| name == text);
+        if found.is_none() {
+            let mistake = Mistake::new(node.span, format!("unknown {what} `{text}`"));
+            self.out.add(mistake.among(text, &format!("{what}s"), names).if_none(none));
         }
-        found
+        found.map(|place| place as u32)
     }
 
     /// The subnet a value names.
-    pub(crate) fn subnet(&mut self, node: &Node) -> Option<SubnetRef> {
-        let name = node.text()?;
-        let found = self.plan.subnets.iter().position(|s| s.name == name).map(SubnetRef::of);
-        if found.is_none() {
-            let known: Vec<&str> = self.plan.subnets.iter().map(|s| s.name.as_str()).collect();
-            let mistake = Mistake::new(node.span, format!("unknown subnet `{name}`"));
-            let mistake = mistake.suggest(nearest(name, known.iter().copied()));
-            let mistake = mistake.note(format!("subnets: {}", known.join(", ")));
-            self.out.add(mistake);
-        }
-        found
+    pub(crate) fn subnet(&mut self, node: &Node) -> Option<SubnetId> {
+        self.subnet_named(node.text()?).or_else(|| {
+            let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
+            self.one_of(node, "subnet", &names, "subnets: ").map(SubnetId)
+        })
     }
 
     /// Reserves an address somebody asked for by name; complains if it cannot be.
     pub(crate) fn take_address(
         &mut self,
-        subnet: SubnetRef,
+        subnet: SubnetId,
         address: Ipv4Addr,
         owner: &str,
         span: Span,
     ) -> bool {
-        let plan = &self.plan.subnets[subnet.index()];
-        let text = format!("{}/{}", plan.network, plan.prefix);
-        let message = if !plan.contains(address) {
-            format!("{address} lies outside subnet `{}` ({text})", plan.name)
-        } else if address == plan.network || address == plan.broadcast() {
-            let which = if address == plan.network { "network" } else { "broadcast" };
-            format!("{address} is the {which} address of subnet `{}` ({text})", plan.name)
+        let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
+        let message = if !prefix.contains(address) {
+            format!("{address} lies outside subnet `{name}` ({prefix})")
+        } else if !prefix.is_host(address) {
+            let which = if address == prefix.network() { "network" } else { "broadcast" };
+            format!("{address} is the {which} address of subnet `{name}` ({prefix})")
         } else if let Some(other) = self.addresses.get(&address) {
             format!("{address} already belongs to {other}")
         } else {
             self.addresses.insert(address, owner.to_string());
             return true;
         };
-        let first = Ipv4Addr::from_bits(plan.network.to_bits() + 1);
-        let last = Ipv4Addr::from_bits(plan.broadcast().to_bits() - 1);
+        let first = Ipv4Addr::from_bits(prefix.network().to_bits() + 1);
+        let last = Ipv4Addr::from_bits(prefix.broadcast().to_bits() - 1);
         let hint = match self.addresses.contains_key(&address) {
             true => "choose another, or leave it out".to_string(),
             false => format!("hosts there have {first} to {last}"),
@@ -263,48 +237,52 @@ impl Build<'_> {
     }
 
     /// The next free address of a subnet.
-    pub(crate) fn free_address(&mut self, subnet: SubnetRef, owner: &str) -> Option<Ipv4Addr> {
-        let plan = &self.plan.subnets[subnet.index()];
-        let size = 1u32 << (32 - plan.prefix);
-        let first = if size >= 256 { FIRST_HOST } else { 1 };
-        let start = self.next_address[subnet.index()].max(first);
-        let candidates = (start..size - 1).chain(1..start.min(size - 1));
-        for offset in candidates {
-            let address = Ipv4Addr::from_bits(plan.network.to_bits() + offset);
-            let is_given_out = || self.given_out.iter().any(|(a, b)| (a..=b).contains(&&address));
-            if !self.addresses.contains_key(&address)
-                && !self.reserved.contains(&address)
-                && !is_given_out()
-            {
-                self.next_address[subnet.index()] = offset + 1;
-                self.addresses.insert(address, owner.to_string());
-                return Some(address);
-            }
+    pub(crate) fn free_address(&mut self, subnet: SubnetId, owner: &str) -> Option<Ipv4Addr> {
+        let prefix = self.plan.subnets[subnet.index()].prefix;
+        let first = if prefix.bits() <= 24 { FIRST_HOST } else { 1 };
+        let address =
+            self.take_free(subnet, self.next_address[subnet.index()].max(first), owner)?;
+        self.next_address[subnet.index()] = address.to_bits() - prefix.network().to_bits() + 1;
+        Some(address)
+    }
+
+    /// The same, of which the lack is a mistake at `span`.
+    pub(crate) fn needs_address(
+        &mut self,
+        on: SubnetId,
+        owner: &str,
+        span: Span,
+    ) -> Option<Ipv4Addr> {
+        let found = self.free_address(on, owner);
+        if found.is_none() {
+            self.mistake(span, format!("subnet `{}` is full", self.plan.subnets[on.index()].name));
         }
-        None
+        found
+    }
+
+    /// Takes the first free address from a place in the subnet on, or else before it.
+    fn take_free(&mut self, subnet: SubnetId, start: u32, owner: &str) -> Option<Ipv4Addr> {
+        let prefix = self.plan.subnets[subnet.index()].prefix;
+        let (network, end) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
+        let mut all = (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
+        let address = all.find(|address| {
+            !self.addresses.contains_key(address)
+                && !self.reserved.contains(address)
+                && !self.given_out.iter().any(|(a, b)| (a..=b).contains(&address))
+        })?;
+        self.addresses.insert(address, owner.to_string());
+        Some(address)
     }
 
     /// Gives routers without an address the lowest free one.
     pub(crate) fn address_routers(&mut self) {
-        for r in 0..self.plan.routers.len() {
-            for a in 0..self.plan.routers[r].attached.len() {
-                let (subnet, address) = self.plan.routers[r].attached[a];
-                if !address.is_unspecified() {
-                    continue;
-                }
-                let plan = &self.plan.subnets[subnet.index()];
-                let (network, last) = (plan.network.to_bits(), plan.broadcast().to_bits());
-                let free = (network + 1..last).map(Ipv4Addr::from_bits);
-                if let Some(address) = free
-                    .into_iter()
-                    .find(|a| !self.addresses.contains_key(a) && !self.reserved.contains(a))
-                {
-                    let owner = format!("router `{}`", self.plan.routers[r].name);
-                    self.addresses.insert(address, owner);
-                    self.plan.routers[r].attached[a].1 = address;
-                }
+        let mut routers = std::mem::take(&mut self.plan.routers);
+        for RouterPlan { name, attached, .. } in &mut routers {
+            for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {
+                *address = self.take_free(*on, 1, &format!("router `{name}`")).unwrap_or(*address);
             }
         }
+        self.plan.routers = routers;
     }
 }
 

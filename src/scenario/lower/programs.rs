@@ -8,10 +8,9 @@ use crate::base::{Odds, SimDuration};
 use crate::registry::{
     KeyPath, PassedOver, PathError, REG_QWORD, RegFile, RegMistake, Value as Data, reg_file_text,
 };
-use crate::scenario::diagnose::{Mistake, nearest};
+use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table, Value};
 use crate::scenario::registry_file::RegistryFile;
-use crate::scenario::target::HostTarget;
 use crate::scenario::types::{DurationRange, HostRef};
 use crate::scenario::values;
 use crate::sim::shared::Flush;
@@ -93,10 +92,9 @@ impl Build<'_> {
                     };
                     number.map(|n| Data::from_raw(REG_QWORD, &n.to_le_bytes()))
                 }
-                [a, b] => {
-                    let of = |key: &str| [a, b].into_iter().find(|e| e.key == key).map(|e| &e.node);
-                    let kind = of("kind").and_then(kind_number);
-                    let bytes = of("hex").and_then(Node::text).and_then(hex);
+                [_, _] => {
+                    let kind = table.get("kind").and_then(kind_number);
+                    let bytes = table.text("hex").and_then(hex);
                     kind.zip(bytes).map(|(kind, bytes)| Data::from_raw(kind, &bytes))
                 }
                 _ => None,
@@ -165,7 +163,7 @@ impl Build<'_> {
         };
         for mistake in mistakes.iter().take(REG_MISTAKES_SHOWN) {
             let message = format!("{name} cannot be imported");
-            self.out.add(Mistake::new(node.span, message).hint(mistake.to_string()));
+            self.out.refuse(node.span, message, mistake.to_string());
         }
         if mistakes.len() > REG_MISTAKES_SHOWN {
             let more = mistakes.len() - REG_MISTAKES_SHOWN;
@@ -183,34 +181,18 @@ impl Build<'_> {
         }
     }
 
-    /// Whether a host has an invented service; complains if not.
-    pub(crate) fn has_program(&mut self, host: HostRef, program: &str, span: Span) -> bool {
-        let programs = &self.plan.group_of(host).programs;
-        if programs.iter().any(|p| p.name.eq_ignore_ascii_case(program)) {
-            return true;
-        }
-        let name = &self.plan.hosts[host.index()].name;
+    /// Complains of the first of these hosts that does not have an invented service.
+    pub(crate) fn have_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
+        let is_it = |own: &ProgramSpec| own.name.eq_ignore_ascii_case(program);
+        let mut all = hosts.iter().map(|&host| (host, &self.plan.group_of(host).programs));
+        let Some((host, programs)) = all.find(|(_, own)| !own.iter().any(is_it)) else { return };
+        let name = self.plan.name_of(host);
         let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
         let mistake = Mistake::new(span, format!("host `{name}` has no service `{program}`"));
-        let mistake = mistake.suggest(nearest(program, known.iter().copied()));
         let template = &self.plan.group_of(host).template;
         let write = format!("[host.\"{template}\".service.{program}]");
-        self.out.add(match known.is_empty() {
-            true => {
-                mistake.note(format!("it must be installed on every node that can run it: {write}"))
-            }
-            false => mistake.note(format!("services there: {}", known.join(", "))),
-        });
-        false
-    }
-
-    /// Every host that may be meant must have the service.
-    pub(crate) fn have_program(&mut self, hosts: &HostTarget, program: &str, span: Span) {
-        for &host in &hosts.hosts {
-            if !self.has_program(host, program, span) {
-                return;
-            }
-        }
+        let none = format!("it must be installed on every node that can run it: {write}");
+        self.out.add(mistake.among(program, "services there", &known).if_none(&none));
     }
 
     /// The services and programs of a host entry.
@@ -235,16 +217,14 @@ impl Build<'_> {
         let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).ends();
         let keys = table.items("keeps_open").iter();
         let keeps_open: Vec<KeyPath> = keys.filter_map(|node| self.registry_key(node)).collect();
-        let leaks_handles = table.switch("leaks_handles").unwrap_or(false);
-        if let (true, true, Some(node)) =
-            (leaks_handles, keeps_open.is_empty(), table.get("leaks_handles"))
-        {
-            let mistake = Mistake::new(node.span, "this service keeps no key open");
-            self.out.add(mistake.hint("add `keeps_open`"));
+        let leaks_handles = table.is_on("leaks_handles");
+        if leaks_handles && keeps_open.is_empty() {
+            let message = "this service keeps no key open";
+            self.out.refuse(table.span("leaks_handles"), message, "add `keeps_open`");
         }
         ProgramSpec {
             name: name.to_string(),
-            automatic: table.switch("automatic").unwrap_or(false),
+            automatic: table.is_on("automatic"),
             starts_in: range("starts_in"),
             stops_in: range("stops_in"),
             start_fails: table.parse("start_fails", values::odds).unwrap_or(Odds::NEVER),

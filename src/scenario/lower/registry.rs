@@ -4,7 +4,7 @@
 use super::Build;
 use crate::protocols::setups;
 use crate::registry::services::{
-    ParameterMistake, Place, SERVICES, ServiceEntry, StartType, Unread, wins,
+    ADDRESS_KEY, ParameterMistake, Place, SERVICES, ServiceEntry, StartType, Unread,
 };
 use crate::registry::{KeyPath, Registry, Value};
 use crate::scenario::diagnose::{Mistake, nearest};
@@ -52,7 +52,7 @@ impl Build<'_> {
     pub(crate) fn unusable(&mut self, origin: Origin<'_>, mistakes: &[ParameterMistake]) {
         for ParameterMistake { path, name, expected, found } in mistakes {
             let (key, value) = match path.join(name) {
-                Ok(below) if *expected == wins::ADDRESS_KEY => (below, ""),
+                Ok(below) if *expected == ADDRESS_KEY => (below, ""),
                 _ => (path.clone(), name.as_str()),
             };
             let message = format!("`{name}` is {found}, where {expected} is expected");

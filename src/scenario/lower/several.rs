@@ -71,7 +71,7 @@ impl Build<'_> {
                 || self.step_labels.contains_key(&label);
             if let (true, Some(node)) = (taken, given) {
                 let message = format!("something else is labelled `{label}` already");
-                self.out.add(Mistake::new(node.span, message).hint("choose another label"));
+                self.out.refuse(node.span, message, "choose another label");
             }
             self.plan.bundles[index].label = label;
         }

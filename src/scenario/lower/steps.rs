@@ -31,12 +31,9 @@ impl Build<'_> {
                 continue;
             };
             self.idle_if_off(what.by.clone());
-            let mut unique = label.clone();
-            let mut n = 2;
-            while self.step_labels.contains_key(&unique) {
-                unique = format!("{label} ({n})");
-                n += 1;
-            }
+            let mut all =
+                [label.clone()].into_iter().chain((2..).map(|n| format!("{label} ({n})")));
+            let unique = all.find(|own| !self.step_labels.contains_key(own)).unwrap_or_default();
             self.plain_labels.insert(slug(&unique), unique.clone());
             self.step_labels.insert(unique.clone(), StepRef(self.plan.steps.len() as u32));
             let is_named = table.text("label").is_some();

@@ -2,7 +2,6 @@
 
 use super::Build;
 use crate::base::SimDuration;
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Node;
 use crate::scenario::values;
 use crate::scenario::workload::{ProbePlan, WorkloadPlan};
@@ -32,7 +31,7 @@ impl Build<'_> {
                 if points > PROBE_POINTS_MAX && self.plan.duration != SimDuration::MAX {
                     let message = format!("that gives {points} points");
                     let hint = format!("a line has {PROBE_POINTS_MAX} at most");
-                    self.out.add(Mistake::new(node.span, message).hint(hint));
+                    self.out.refuse(node.span, message, hint);
                 }
             }
             if let (Some(what), Some(every)) = (what, every) {
@@ -46,8 +45,8 @@ impl Build<'_> {
     pub(super) fn within_run(&mut self, d: SimDuration, node: &Node) {
         if d > self.plan.duration {
             let end = self.plan.duration;
-            let mistake = Mistake::new(node.span, format!("{d} is longer than the run"));
-            self.out.add(mistake.hint(format!("the run takes {end}")));
+            let message = format!("{d} is longer than the run");
+            self.out.refuse(node.span, message, format!("the run takes {end}"));
         }
     }
 }

@@ -1,10 +1,8 @@
 //! What must hold of WINS servers and their databases.
 
-use super::Changed;
+use super::RecordChanged;
 use super::measures::WinsMeasures;
 use super::now::{record_count, wins_at};
-use super::steps::state_of;
-use super::words::RECORD_STATES;
 use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
 use crate::scenario::diagnose::{Basis, Mistake};
@@ -13,7 +11,7 @@ use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::parameters::Worded;
 use crate::scenario::{
-    Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, word,
+    Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, table_word, word,
 };
 use crate::sim::{What, World};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
@@ -53,38 +51,28 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             })
         },
     ),
-    word(
+    table_word(
         key("server_knows", Table(&SERVER_KNOWS), "Servers have such a record."),
         "What WINS Manager shows for a name.",
-        |build, entry| server_knows(build, entry.node.table()?),
+        server_knows,
     ),
-    word(
+    table_word(
         key("server_lacks", Table(&SERVER_LACKS), "Servers would not answer for the name."),
         "The name is gone, or was never there: a query is answered with \"no such name\".",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let servers = table.get("server").map(|n| build.wins_hosts(n));
             let name = table.get("name").and_then(|n| build.lookup_target(n))?.name;
             let servers = servers?;
             let says = format!("{} would not answer for {name}", build.words().servers(&servers));
-            let lacks = move |server, view: &View<'_>| {
-                let record = record_at(server, &name, view.plan, view.world);
-                record.is_none_or(|r| r.state != RecordState::Active)
-            };
-            let condition = of_servers(build, says, servers.clone(), of_name(name), lacks, {
-                move |server, view| has(server, &name, view.plan, view.world)
-            });
-            Some(condition.echoes(move |step| {
-                let mut changes = step.facts.of::<Changed>();
-                changes.any(|c| !c.put && servers == [c.server] && c.name == name)
-            }))
+            let lacks =
+                |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
+            Some(of_record(build, says, servers, (name, false), lacks))
         },
     ),
-    word(
+    table_word(
         key("record_count", Table(&RECORD_COUNT), "How many records servers have."),
         "The number at the bottom of WINS Manager's window.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let servers = table.get("server").map(|n| build.wins_hosts(n));
             let owner = table.get("owner").map(|n| build.address_of(n));
             let within = build.count_range(table, ["at_least", "at_most"], true);
@@ -92,7 +80,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 Some(found) => Some(found?.0),
                 None => None,
             };
-            let (servers, state) = (servers?, table.text("state").map(state_of));
+            let (servers, state) = (servers?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
             let whose = owner.map_or(String::new(), |o| format!(" of {}", build.words().named(o)));
@@ -107,11 +95,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    table_word(
         key("owner_known", Table(&OWNER_KNOWN), "The version up to which servers know an owner."),
         "How far a server is behind another: the \"Highest ID\" in its list of owners.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let servers = table.get("server").map(|n| build.wins_hosts(n));
             let owner = table.get("owner").and_then(|n| build.address_of(n)).map(|(a, _)| a);
             let within = build.count_range(table, ["at_least", "at_most"], true);
@@ -145,7 +132,7 @@ static SERVER_KNOWS: Spec = spec(
         key("owner", Ref("WINS server"), "The server that owns it."),
         key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
         key("version_max", Number(0, i64::MAX as u64), "The most its version may be."),
-        key("state", Word(RECORD_STATES), "Default active."),
+        key("state", RecordState::KIND, "Default active."),
         key("kind", StaticType::KIND, "Its kind."),
         key("static", Switch, "Whether it is static."),
     ],
@@ -162,7 +149,7 @@ static RECORD_COUNT: Spec = spec(
     &[
         must("server", Hosts, "WINS servers, each of them."),
         key("owner", HostOrAddress, "Only records of this owner."),
-        key("state", Word(RECORD_STATES), "Only in this state."),
+        key("state", RecordState::KIND, "Only in this state."),
         key("at_least", Number(0, 100_000_000), "Not fewer."),
         key("at_most", Number(0, 100_000_000), "Not more."),
     ],
@@ -202,19 +189,25 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
     servers.iter().flat_map(hosts).collect()
 }
 
-/// Something that must be so of each of these servers.
-fn of_servers(
+/// The record of a name must be so at each of these servers: one that is `put` in, or one that is gone.
+fn of_record(
     build: &Build<'_>,
     says: String,
     servers: Vec<HostRef>,
-    concerns: impl Fn(&What) -> bool + Send + Sync + 'static,
-    holds: impl Fn(HostRef, &View<'_>) -> bool + Clone + Send + Sync + 'static,
-    found: impl Fn(HostRef, &View<'_>) -> String + Send + Sync + 'static,
+    (name, put): (NetbiosName, bool),
+    fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let (about, all, fits) = (hosts_of(&servers, &build.plan), servers.clone(), holds.clone());
+    let holds = move |at, view: &View<'_>| fits(record_at(at, &name, view.plan, view.world));
+    let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
-    Condition::level(says, about, concerns, now, move |view| {
-        Some(found(odd_one(&servers, |server| fits(server, view))?, view))
+    let found = move |view: &View<'_>| {
+        Some(has(odd_one(&same, |server| fits(server, view))?, &name, view.plan, view.world))
+    };
+    let about = hosts_of(&servers, &build.plan);
+    Condition::level(says, about, of_name(name), now, found).echoes(move |step| {
+        step.facts
+            .of::<RecordChanged>()
+            .any(|c| c.put == put && servers == [c.server] && c.name == name)
     })
 }
 
@@ -239,34 +232,6 @@ fn counted(
     })
 }
 
-/// What a record must look like; what is `None` may be anything.
-#[derive(Clone)]
-struct Wanted {
-    /// In any order.
-    addresses: Option<Vec<Ipv4Addr>>,
-    owner: Option<Ipv4Addr>,
-    version: CountRange,
-    state: RecordState,
-    kind: Option<NameKind>,
-    is_static: Option<bool>,
-}
-
-impl Wanted {
-    fn fits(&self, record: &NameRecord) -> bool {
-        let sorted = |mut addresses: Vec<Ipv4Addr>| {
-            addresses.sort();
-            addresses
-        };
-        let addresses = self.addresses.clone().map(sorted);
-        record.state == self.state
-            && addresses.is_none_or(|wanted| wanted == sorted(record.addresses().collect()))
-            && self.owner.is_none_or(|owner| record.owner.0 == owner)
-            && self.version.holds(record.version.0)
-            && self.kind.is_none_or(|kind| record.kind == kind)
-            && self.is_static.is_none_or(|is_static| record.is_static() == is_static)
-    }
-}
-
 fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let servers = table.get("server").map(|n| build.wins_hosts(n));
     let target = table.get("name").and_then(|n| build.lookup_target(n));
@@ -274,12 +239,8 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let owner = table.get("owner").and_then(|n| build.wins_host(n));
     let version = build.count_range(table, ["version_min", "version_max"], false);
     let (servers, name) = (servers?, target?.name);
-    let kind = |word| match word {
-        "group" => NameKind::Group,
-        "domain-name" | "internet-group" => NameKind::InternetGroup,
-        "multihomed" => NameKind::Multihomed,
-        _ => NameKind::Unique,
-    };
+    // A domain name is an internet group in the database.
+    let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
     let is_static = table.switch("static");
     let words = build.words();
     let mut parts = vec![table.text("state").unwrap_or("active")];
@@ -297,24 +258,22 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     if !version.is_open() {
         says.push_str(&format!(", version {}", amounts::count_range(&version)));
     }
-    let wanted = Wanted {
-        addresses,
-        owner: owner.map(|owner| build.plan.server_address(owner)),
-        version,
-        state: state_of(table.text("state").unwrap_or("active")),
-        kind: table.text("kind").map(kind),
-        is_static,
+    let sorted = |mut addresses: Vec<Ipv4Addr>| {
+        addresses.sort();
+        addresses
     };
-    let knows = move |server, view: &View<'_>| {
-        record_at(server, &name, view.plan, view.world).is_some_and(|record| wanted.fits(record))
+    let (addresses, owner) = (addresses.map(sorted), owner.map(|o| build.plan.server_address(o)));
+    let state = table.value("state").unwrap_or(RecordState::Active);
+    // What is not said may be anything, and addresses may be in any order.
+    let fits = move |record: &NameRecord| {
+        record.state == state
+            && addresses.as_ref().is_none_or(|all| *all == sorted(record.addresses().collect()))
+            && owner.is_none_or(|owner| record.owner.0 == owner)
+            && version.holds(record.version.0)
+            && kind.is_none_or(|kind| record.kind == kind)
+            && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    let condition = of_servers(build, says, servers.clone(), of_name(name), knows, {
-        move |server, view| has(server, &name, view.plan, view.world)
-    });
-    Some(condition.echoes(move |step| {
-        let mut changes = step.facts.of::<Changed>();
-        changes.any(|c| c.put && servers == [c.server] && c.name == name)
-    }))
+    Some(of_record(build, says, servers, (name, true), move |record| record.is_some_and(&fits)))
 }
 
 fn record_at<'a>(

@@ -74,12 +74,8 @@ pub(crate) fn pulls(pull: &PullPartner, host: &str) -> String {
     if let Some(at) = pull.first_at {
         text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
     }
-    if !pull.at_start {
-        text.push_str(", not at start");
-    }
-    if pull.members_first {
-        text.push_str(", its 1C members first");
-    }
+    text.extend((!pull.at_start).then_some(", not at start"));
+    text.extend(pull.members_first.then_some(", its 1C members first"));
     text
 }
 
@@ -90,11 +86,8 @@ pub(crate) fn notifies(push: &PushPartner, host: &str) -> String {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
         None => text.push_str(" on demand"),
     }
-    let also = [
-        (push.at_start, ", at start"),
-        (push.on_address_change, ", when an address changes"),
-        (push.only_dynamic, ", of dynamic records only"),
-    ];
-    also.iter().filter(|(on, _)| *on).for_each(|(_, what)| text.push_str(what));
+    text.extend(push.at_start.then_some(", at start"));
+    text.extend(push.on_address_change.then_some(", when an address changes"));
+    text.extend(push.only_dynamic.then_some(", of dynamic records only"));
     text
 }

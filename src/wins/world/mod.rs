@@ -20,7 +20,7 @@ use crate::scenario::Watching;
 
 pub(crate) use measures::NameKnown;
 pub use news::{RecordLook, WinsNews};
-use steps::Changed;
+use steps::RecordChanged;
 
 /// What WINS brings.
 pub(crate) static WINS: Protocol = Protocol {

@@ -3,10 +3,11 @@
 use super::plan::{PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, fresh_wins};
 use super::words::PARAMETERS;
 use crate::measure::figures::so_many;
+use crate::net::SubnetId;
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::parameters::{set_parameters, word_of};
-use crate::scenario::{Build, HostProfile, HostRef, SubnetRef, values};
+use crate::scenario::{Build, HostProfile, HostRef, values};
 use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
     lmhosts_remarks, parse_lmhosts,
@@ -74,7 +75,7 @@ impl Build<'_> {
             let name = self.plan.server_name(clustered);
             let message = format!("the WINS server `{name}` is a resource of a cluster");
             let hint = "use the steps offline_resource and online_resource";
-            self.out.add(Mistake::new(node.span, message).hint(hint));
+            self.out.refuse(node.span, message, hint);
         }
         servers
     }
@@ -89,15 +90,13 @@ impl Build<'_> {
         if self.plan.own_wins(host).is_some() {
             return true;
         }
-        let name = &self.plan.hosts[host.index()].name;
+        let name = self.plan.name_of(host);
         let message = format!("host `{name}` runs no WINS");
         let servers: Vec<String> =
             self.plan.wins_servers().map(|h| self.plan.server_name(h)).collect();
-        let note = match servers.is_empty() {
-            true => "no host does: give one `wins = true`".to_string(),
-            false => format!("WINS servers: {}", servers.join(", ")),
-        };
-        self.out.add(Mistake::new(span, message).note(note));
+        let mistake =
+            Mistake::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
+        self.out.add(mistake.if_none("no host does: give one `wins = true`"));
         false
     }
 
@@ -119,21 +118,17 @@ impl Build<'_> {
         let mut adapters = self.plan.hosts[server.index()].interfaces.iter();
         let beside = adapters.find(|adapter| adapter.address == address).map(|a| a.subnet);
         let there = beside.unwrap_or_else(|| self.subnet_of(server));
-        self.check_way((client, self.subnet_of(client)), (server, there), span);
-    }
-
-    fn check_reach(&mut self, from: HostRef, to: HostRef, span: Span) {
-        self.check_way((from, self.subnet_of(from)), (to, self.subnet_of(to)), span);
+        self.check_way(client, server, there, span);
     }
 
     /// A host with several adapters needs a way from one of them.
-    fn check_way(&mut self, (from, a): (HostRef, SubnetRef), to: (HostRef, SubnetRef), span: Span) {
-        let (to, b) = to;
+    fn check_way(&mut self, from: HostRef, to: HostRef, b: SubnetId, span: Span) {
+        let a = self.subnet_of(from);
         let more = self.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
         if std::iter::once(a).chain(more).any(|here| self.reachable(here, b)) {
             return;
         }
-        let subnet = |s: SubnetRef| self.plan.subnets[s.index()].name.as_str();
+        let subnet = |s: SubnetId| self.plan.subnets[s.index()].name.as_str();
         let [own, other] = [from, to].map(|host| self.plan.server_name(host));
         let message = format!("`{own}` cannot reach `{other}`");
         let hint = format!("no router or link joins `{}` and `{}`", subnet(a), subnet(b));
@@ -141,11 +136,11 @@ impl Build<'_> {
     }
 
     /// Where a host is; for a clustered server, where its address is.
-    fn subnet_of(&self, host: HostRef) -> SubnetRef {
+    fn subnet_of(&self, host: HostRef) -> SubnetId {
         let own = self.plan.hosts[host.index()].subnet;
         let address = self.plan.server_address(host);
         let virtual_one = self.plan.wins_cluster(host).and_then(|cluster| {
-            cluster.subnets.iter().find(|s| self.plan.subnets[s.index()].contains(address))
+            cluster.subnets.iter().find(|s| self.plan.subnets[s.index()].prefix.contains(address))
         });
         virtual_one.copied().unwrap_or(own)
     }
@@ -153,8 +148,7 @@ impl Build<'_> {
     /// How a WINS server is set up at a host; one of a cluster goes by the first node of that, and is set up
     /// at each.
     pub(crate) fn server(&mut self, [own, host]: [HostRef; 2], wins: &mut WinsPlan, table: &Table) {
-        let (pull_from, push_to) = self.partners(own, table);
-        (wins.pull_from, wins.push_to) = (pull_from, push_to);
+        (wins.pull_from, wins.push_to) = self.partners(own, table);
         self.wins_from_registry(own, host, wins, table);
         wins.starts_after = table.parse("starts_after", values::duration).unwrap_or_default();
         set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
@@ -163,22 +157,14 @@ impl Build<'_> {
             wins.profile.persona_non_grata = self.addresses_of(table.items("persona_non_grata"));
             (wins.plain_profile.persona_non_grata).clone_from(&wins.profile.persona_non_grata);
         }
-        if let Err(errors) = wins.profile.validate() {
-            for error in errors {
-                let text = error.to_string();
-                let field = text.split(' ').next().unwrap_or_default();
-                let entry = table.entries.iter().find(|e| e.key == field);
-                if entry.is_none()
-                    && let Some(mistake) = self.registry_limit(host, field, &text)
-                {
-                    self.out.add(mistake.note("limits: Q135922, Q142305, Q176505"));
-                    continue;
-                }
-                let entry =
-                    entry.or_else(|| table.entries.iter().find(|e| e.key == "renewal_interval"));
-                let span = entry.map_or(Span::default(), |e| e.node.span);
-                self.out.add(Mistake::new(span, text).note("limits: Q135922, Q142305, Q176505"));
-            }
+        for error in wins.profile.validate().err().unwrap_or_default() {
+            let text = error.to_string();
+            let own = table.get(text.split(' ').next().unwrap_or_default());
+            let said = self.service_values(host, crate::registry::services::wins::SERVICE);
+            let span = own.map_or(table.span("renewal_interval"), |node| node.span);
+            let in_registry = self.registry_limit(&said, &text).filter(|_| own.is_none());
+            let mistake = in_registry.unwrap_or(Mistake::new(span, text));
+            self.out.add(mistake.note("limits: Q135922, Q142305, Q176505"));
         }
         for node in table.items("statics") {
             if let Some(mapping) = node.table().and_then(|t| self.static_mapping(t, node.span)) {
@@ -222,9 +208,9 @@ impl Build<'_> {
         let mut all: Vec<PartnerPlan<How>> = Vec::new();
         let both_ways = table.items("partners");
         for (place, node) in both_ways.iter().chain(table.items(key)).enumerate() {
-            let Some(name) = node.table().map_or(Some(node), |t| t.get("host")) else { continue };
+            let Some(name) = node.or_key("host") else { continue };
             for host in self.partner(own, name) {
-                let how = how(self, node.table().unwrap_or(&Table::default()));
+                let how = how(self, node.keys());
                 if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
                     self.mistake(name.span, "this partner is listed twice");
                 }
@@ -242,13 +228,12 @@ impl Build<'_> {
                 // A pattern may well match the server itself; a name is a slip.
                 if !pattern {
                     let name = self.plan.server_name(own);
-                    let mistake =
-                        Mistake::new(node.span, format!("`{name}` cannot be its own partner"));
-                    self.out.add(mistake.hint("name another WINS server"));
+                    let message = format!("`{name}` cannot be its own partner");
+                    self.out.refuse(node.span, message, "name another WINS server");
                 }
                 continue;
             }
-            self.check_reach(own, host, node.span);
+            self.check_way(own, host, self.subnet_of(host), node.span);
             found.push(host);
         }
         found
@@ -259,10 +244,7 @@ impl Build<'_> {
         if count < UPDATE_COUNT.into() {
             let span = table.get(key)?.span;
             let message = format!("`{key}` is {count}, the least is {UPDATE_COUNT}");
-            self.out.add(
-                Mistake::new(span, message)
-                    .hint("write 20 or more (UpdateCount: Q135922, Q147356)"),
-            );
+            self.out.refuse(span, message, "write 20 or more (UpdateCount: Q135922, Q147356)");
         }
         u32::try_from(count).ok()
     }
@@ -279,7 +261,7 @@ impl Build<'_> {
         let written: WrittenName = text.parse().ok()?;
         let (name, exact) = (written.or(fallback), written.suffix().is_some());
         let addresses = self.addresses_of(table.items("addresses"));
-        let span = table.get("addresses").map_or(span, |n| n.span);
+        let span = table.span_or("addresses", span);
         let most = match kind {
             StaticType::Unique => 1,
             _ => MEMBERS_MAX,
@@ -289,7 +271,7 @@ impl Build<'_> {
             let message =
                 format!("{} addresses for a mapping of kind {kind_word}", addresses.len());
             let hint = format!("{most} at most (Q140064)");
-            self.out.add(Mistake::new(span, message).hint(hint));
+            self.out.refuse(span, message, hint);
         } else if addresses.is_empty()
             && table.items("addresses").is_empty()
             && kind != StaticType::Group
@@ -306,8 +288,8 @@ impl Build<'_> {
         let text = self.read_file(node, "")?;
         match parse_lmhosts(&text) {
             Err(error) => {
-                let mistake = Mistake::new(node.span, format!("`{path}` cannot be imported"));
-                self.out.add(mistake.hint(error.to_string()));
+                let message = format!("`{path}` cannot be imported");
+                self.out.refuse(node.span, message, error.to_string());
             }
             Ok((entries, skips)) if entries.is_empty() && skips.is_empty() => {
                 let remark = Mistake::new(node.span, format!("`{path}` adds no mapping"));

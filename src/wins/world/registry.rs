@@ -123,9 +123,8 @@ impl Build<'_> {
     ) {
         for partner in partners {
             let name = partner.address.to_string();
-            let pull = known_key(wins::PARTNERS).join(&format!("{}\\{name}", wins::PULL));
-            let push = known_key(wins::PARTNERS).join(&format!("{}\\{name}", wins::PUSH));
-            let (Ok(pull_key), Ok(push_key)) = (pull, push) else { continue };
+            let below = |way| known_key(&format!("{}\\{way}\\{name}", wins::PARTNERS));
+            let (pull_key, push_key) = (below(wins::PULL), below(wins::PUSH));
             let key = if partner.pull.is_some() { &pull_key } else { &push_key };
             let Some(other) = self.plan.server_at(partner.address).filter(|&other| other != own)
             else {
@@ -154,12 +153,16 @@ impl Build<'_> {
     }
 
     /// Where a limit of a WINS server's profile is broken by a value of the registry.
-    pub(super) fn registry_limit(&self, host: HostRef, field: &str, text: &str) -> Option<Mistake> {
+    pub(super) fn registry_limit(&self, said: &Values<'_>, text: &str) -> Option<Mistake> {
+        let field = text.split(' ').next()?;
         let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
         let key = known_key(key);
-        self.service_values(host, wins::SERVICE).registry.get(&key, name)?;
+        // What a step writes may also put a value out of its limits that it leaves alone.
+        if let Origin::Host(_) = said.origin {
+            said.registry.get(&key, name)?;
+        }
         let message = text.replacen(field, &format!("`{name}`"), 1);
-        Some(self.at_value(Origin::Host(host), &key, name, message))
+        Some(self.at_value(said.origin, &key, name, message))
     }
 
     /// Says what WINS makes of what a step writes into the registries of these hosts.
@@ -174,15 +177,9 @@ impl Build<'_> {
             let address = Ipv4Addr::UNSPECIFIED;
             let mut config = WinsConfig { address, profile, partners: Vec::new() };
             take_over(&mut config, &reading.is);
-            for error in config.profile.validate().err().unwrap_or_default() {
-                let text = error.to_string();
-                let field = text.split(' ').next().unwrap_or_default();
-                let value = WINS_KEYS.into_iter().find(|(key, ..)| *key == field);
-                let Some((_, key, name)) = value.filter(|_| !known.contains(&error)) else {
-                    continue;
-                };
-                let message = text.replacen(field, &format!("`{name}`"), 1);
-                let remark = self.at_value(origin, &known_key(key), name, message);
+            let errors = config.profile.validate().err().unwrap_or_default();
+            for error in errors.iter().filter(|error| !known.contains(error)) {
+                let Some(remark) = self.registry_limit(said, &error.to_string()) else { continue };
                 self.out.remark(remark.hint(STAYS));
             }
         }

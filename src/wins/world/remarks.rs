@@ -69,10 +69,7 @@ impl Build<'_> {
                 lists.entry(name).or_default().insert(host);
             }
         };
-        let registers = |host: HostRef| {
-            let nbt = self.plan.nbt_of(host);
-            nbt.is_some_and(|nbt| !nbt.server_addresses.is_empty())
-        };
+        let registers = |host| self.plan.uses_wins(host);
         for host in self.plan.host_refs() {
             let names = registers(host).then(|| self.plan.identity(host).ok()).flatten();
             for own in names.iter().flat_map(|identity| identity.startup_names()) {
@@ -106,12 +103,15 @@ impl Build<'_> {
         let span = self.span_of(host);
         let own = self.plan.server_name(host);
         let theirs = |other: HostRef| self.plan.own_wins(other).cloned();
+        let knows_it = |other: &WinsPlan| {
+            other.pull_from.iter().any(|pull| pull.host == host)
+                || other.push_to.iter().any(|push| push.host == host)
+        };
         let mut found = Vec::new();
         for pull in &wins.pull_from {
             let Some(partner) = theirs(pull.host) else { continue };
             let other = self.plan.server_name(pull.host);
-            let pushes = partner.push_to.iter().any(|push| push.host == host);
-            if !pushes && !partner.pull_from.iter().any(|pull| pull.host == host) {
+            if !knows_it(&partner) {
                 let text = format!("{own} pulls from {other}, which does not know it as a partner");
                 found.push((text, "it is refused: configure both sides", "Q137849"));
             }
@@ -131,9 +131,7 @@ impl Build<'_> {
         }
         for push in &wins.push_to {
             let Some(partner) = theirs(push.host) else { continue };
-            let knows = partner.pull_from.iter().any(|pull| pull.host == host)
-                || partner.push_to.iter().any(|push| push.host == host);
-            if !knows {
+            if !knows_it(&partner) {
                 let other = self.plan.server_name(push.host);
                 let text = format!("{own} notifies {other}, which does not know it as a partner");
                 found.push((text, "nothing replicates: configure both sides", "Q137849"));
@@ -149,10 +147,8 @@ impl Build<'_> {
         for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
             let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
             let Some(&holder) = self.hosts_by_computer.get(&base) else { continue };
-            let registers = self.plan.nbt_of(holder);
-            let registers = registers.is_some_and(|nbt| !nbt.server_addresses.is_empty());
             let own = !mapping.exact || mapping.name.suffix() == Suffix::SERVER;
-            if registers && own {
+            if self.plan.uses_wins(holder) && own {
                 let server = self.plan.server_name(host);
                 let text =
                     format!("{base} is a static mapping at {server}, and registers by itself");
@@ -188,7 +184,7 @@ impl Build<'_> {
         let address = self.plan.hosts[host.index()].address;
         let Some(nbt) = self.plan.nbt_of(host) else { return };
         if nbt.server_addresses.iter().any(|server| *server != address) {
-            let name = &self.plan.hosts[host.index()].name;
+            let name = self.plan.name_of(host);
             let text = format!("{name} runs WINS and registers its own names elsewhere too");
             let hint = "it should name itself alone";
             self.remark_on(self.span_of(host), text, hint, "Q150737");

@@ -3,13 +3,13 @@
 use super::explain::{notifies, pulls};
 use super::now::serving;
 use super::plan::{NewPartners, partners_of};
-use super::words::{PULLS, PUSHES, RECORD_KINDS, RECORD_STATES, STATIC};
+use super::words::{PULLS, PUSHES, STATIC};
 use crate::nbt::world::promised::{GivenUp, Named};
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Spec, key, must, spec};
-use crate::scenario::{Build, HostRef, Step, Word, away, word};
+use crate::scenario::grammar::{Key, Spec, key, must, spec};
+use crate::scenario::parameters::Worded;
+use crate::scenario::{Build, HostRef, Step, Word, away, table_word, word};
 use crate::sim::{HostId, Life, World};
 use crate::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
@@ -34,11 +34,10 @@ pub static STEPS: &[Word<Step>] = &[
             Some(names.into_iter().fold(step, Step::tells))
         },
     ),
-    word(
+    table_word(
         key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
         "The old table of names and addresses is read into the server, instead of typing it in line by line.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let server = server_of(build, table);
             let file = table.get("file").and_then(|n| build.lmhosts(n));
             let (server, file) = (server?, file?);
@@ -48,16 +47,15 @@ pub static STEPS: &[Word<Step>] = &[
             Some(names.into_iter().fold(at_server(build, server, what, action), Step::tells))
         },
     ),
-    word(
+    table_word(
         key("replicate", Table(&REPLICATE), "Forces replication."),
         "An administrator does not want to wait for the next interval and chooses \"Replicate Now\".",
-        |build, entry| replicate(build, entry.node.table()?),
+        replicate,
     ),
-    word(
+    table_word(
         key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
         "A site is closed or a new one opened, and the servers are told with whom to replicate from now on.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let server = server_of(build, table)?;
             let (pull_from, push_to) = build.partners(server, table);
             let words = build.words();
@@ -71,59 +69,57 @@ pub static STEPS: &[Word<Step>] = &[
             Some(step.tells(NewPartners(server)))
         },
     ),
-    word(
+    table_word(
         key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
         "Spring cleaning on demand: the server goes through its database and lets go of what nobody has refreshed.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let server = server_of(build, table)?;
-            let force = table.switch("force").unwrap_or(false);
+            let force = table.is_on("force");
             let whatever = if force { ", whatever its uptime" } else { "" };
             let says = format!("{} scavenges{whatever}", build.words().server(server));
             Some(operation(server, says, OperatorAction::Scavenge { force }))
         },
     ),
-    word(
+    table_word(
         key("delete_record", Table(&RECORD), DELETE_DOC),
         "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
-        |build, entry| {
-            let (server, name) = record_of(build, entry.node.table()?)?;
+        |build, table| {
+            let (server, name) = record_of(build, table)?;
             let action = OperatorAction::DeleteRecord { name, scope: ScopeId::none() };
             let step = at_server(build, server, format!("{name} deleted"), action);
-            Some(step.tells(GivenUp(name)).tells(Changed { server, name, put: false }))
+            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
         },
     ),
-    word(
+    table_word(
         key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
         "The right way to get rid of a wrong entry: every server learns that it is gone.",
-        |build, entry| {
-            let (server, name) = record_of(build, entry.node.table()?)?;
+        |build, table| {
+            let (server, name) = record_of(build, table)?;
             let action = OperatorAction::TombstoneRecord { name, scope: ScopeId::none() };
             let step = at_server(build, server, format!("{name} made a tombstone"), action);
-            Some(step.tells(GivenUp(name)).tells(Changed { server, name, put: false }))
+            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
         },
     ),
-    word(
+    table_word(
         key("delete_owner", Table(&OWNER), OWNER_DOC),
         "A WINS server was taken out of service years ago, and its records are still everywhere.",
-        |build, entry| {
-            let table = entry.node.table()?;
+        |build, table| {
             let server = server_of(build, table);
             let (owner, _) = build.address_of(table.get("owner")?)?;
             let what = format!("all records of {} deleted", build.words().named(owner));
             Some(at_server(build, server?, what, OperatorAction::DeleteOwner { owner }))
         },
     ),
-    word(
+    table_word(
         key("put_record", Table(&PUT_RECORD), "Puts a record into a database, as repair tools do."),
         "A repair tool writes an entry past all the server's rules, to mend a database or to make a bad one.",
-        |build, entry| put_record(build, entry.node.table()?),
+        put_record,
     ),
-    word(
+    table_word(
         key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
         "An administrator no longer trusts a copy, and has the server compare all of it with those who own it.",
-        |build, entry| {
-            let server = server_of(build, entry.node.table()?)?;
+        |build, table| {
+            let server = server_of(build, table)?;
             let who = build.words().server(server);
             let says = format!("{who} checks its replicas with their owners");
             Some(operation(server, says, OperatorAction::CheckConsistency))
@@ -135,15 +131,12 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let hosts = build.wins_services(&entry.node);
             let says = format!("WINS stopped on {}", build.words().hosts(&hosts));
-            let all = hosts.clone();
-            let step = Step::new(says, move |stage| {
-                stage.remark_idle(&all, |host, world| {
-                    let why = (!runs_wins(host, world)).then_some("does not run WINS");
-                    away(host, world).or(why)
-                });
-                all.iter().for_each(|host| stage.world.stop_service(host.id(), stage.sched));
+            let why_not = |host, world: &World| {
+                away(host, world).or((!runs_wins(host, world)).then_some("does not run WINS"))
+            };
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.stop_service(host.id(), stage.sched);
             });
-            let step = step.by(&hosts);
             Some(step.takes_away(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
         },
     ),
@@ -153,21 +146,18 @@ pub static STEPS: &[Word<Step>] = &[
         |build, entry| {
             let hosts = build.wins_services(&entry.node);
             let says = format!("WINS started on {}", build.words().hosts(&hosts));
-            let by = hosts.clone();
-            let step = Step::new(says, move |stage| {
-                stage.remark_idle(&hosts, |host, world| {
-                    let why = runs_wins(host, world).then_some("runs WINS already");
-                    away(host, world).or(why)
-                });
-                hosts.iter().for_each(|host| stage.world.start_service(host.id(), stage.sched));
-            });
-            Some(step.by(&by))
+            let why_not = |host, world: &World| {
+                away(host, world).or(runs_wins(host, world).then_some("runs WINS already"))
+            };
+            Some(Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.start_service(host.id(), stage.sched);
+            }))
         },
     ),
 ];
 
 /// A record of a server is put in, or taken away.
-pub struct Changed {
+pub struct RecordChanged {
     /// Where.
     pub server: HostRef,
     /// Of which name.
@@ -176,6 +166,7 @@ pub struct Changed {
     pub put: bool,
 }
 
+const WHERE: Key = must("server", Ref("WINS server"), "Where.");
 const DELETE_DOC: &str = "Deletes a record on one server; nothing replicates.";
 const OWNER_DOC: &str = "Deletes an owner and all its records on one server.";
 
@@ -186,17 +177,12 @@ static ADD_STATIC: Spec = Spec {
         &[must("server", Ref("WINS server"), "Where it is typed in.")],
     )
 };
-static IMPORT: Spec = spec(
-    "an LMHOSTS import",
-    &[
-        must("server", Ref("WINS server"), "Where."),
-        must("file", Text, "The file, beside the scenario."),
-    ],
-);
+static IMPORT: Spec =
+    spec("an LMHOSTS import", &[WHERE, must("file", Text, "The file, beside the scenario.")]);
 static REPLICATE: Spec = spec(
     "a forced replication",
     &[
-        must("server", Ref("WINS server"), "Where."),
+        WHERE,
         key("direction", Word(&["pull", "push"]), "Default pull."),
         key("partner", Ref("WINS server"), "With this partner only. Default: all."),
         key("propagate", Switch, "Whether those notified go on. Default false."),
@@ -214,26 +200,18 @@ static SET_PARTNERS: Spec = Spec {
 };
 static SCAVENGE: Spec = spec(
     "a scavenging pass",
-    &[
-        must("server", Ref("WINS server"), "Where."),
-        key("force", Switch, "Whether the uptime rule is waived. Default false."),
-    ],
+    &[WHERE, key("force", Switch, "Whether the uptime rule is waived. Default false.")],
 );
-static RECORD: Spec = spec(
-    "a record to be changed",
-    &[must("server", Ref("WINS server"), "Where."), must("name", Name, "The name.")],
-);
-static OWNER: Spec = spec(
-    "an owner to be deleted",
-    &[must("server", Ref("WINS server"), "Where."), must("owner", HostOrAddress, "Whose records.")],
-);
+static RECORD: Spec = spec("a record to be changed", &[WHERE, must("name", Name, "The name.")]);
+static OWNER: Spec =
+    spec("an owner to be deleted", &[WHERE, must("owner", HostOrAddress, "Whose records.")]);
 static PUT_RECORD: Spec = spec(
     "a record to be put",
     &[
-        must("server", Ref("WINS server"), "Where."),
+        WHERE,
         must("name", Name, "The name."),
-        key("kind", Word(RECORD_KINDS), "Default unique."),
-        key("state", Word(RECORD_STATES), "Default active."),
+        key("kind", NameKind::KIND, "Default unique."),
+        key("state", RecordState::KIND, "Default active."),
         key("static", Switch, "Whether it is static. Default false."),
         key("owner", HostOrAddress, "Who owns it. Default: the server itself."),
         key("version", Number(1, i64::MAX as u64), "Default: the next one of the server."),
@@ -241,7 +219,7 @@ static PUT_RECORD: Spec = spec(
         key("member_owner", HostOrAddress, "Who registered them. Default: the owner."),
     ],
 );
-static CHECK: Spec = spec("a consistency check", &[must("server", Ref("WINS server"), "Where.")]);
+static CHECK: Spec = spec("a consistency check", &[WHERE]);
 
 fn runs_wins(host: HostRef, world: &World) -> bool {
     world.host(host.id()).wins().is_some()
@@ -317,11 +295,10 @@ fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         build.mistake(node.span, "a server does not replicate with itself");
     }
     let push = table.text("direction") == Some("push");
-    let propagate = table.switch("propagate").unwrap_or(false);
+    let propagate = table.is_on("propagate");
     if propagate && !push {
-        let span = table.get("propagate").map(|n| n.span).unwrap_or_default();
-        let mistake = Mistake::new(span, "a pull is not propagated");
-        build.out.add(mistake.hint("add direction = \"push\""));
+        let message = "a pull is not propagated";
+        build.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
     }
     let (server, words) = (server?, build.words());
     let what = if push { "now notifies" } else { "pulls now from" };
@@ -349,29 +326,23 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let (owner, member_owner) = (address("owner"), address("member_owner"));
     let addresses = build.addresses_of(table.items("addresses"));
     let kind_word = table.text("kind").unwrap_or("unique");
-    let kind = match kind_word {
-        "group" => NameKind::Group,
-        "internet-group" => NameKind::InternetGroup,
-        "multihomed" => NameKind::Multihomed,
-        _ => NameKind::Unique,
-    };
+    let kind = table.value("kind").unwrap_or(NameKind::Unique);
     let foreign = owner.flatten().is_some_and(|owner| Some(owner) != own);
     if foreign && table.get("version").is_none() {
-        let span = table.get("owner").map(|n| n.span).unwrap_or_default();
-        build.mistake(span, "a record of another owner needs its `version`");
+        build.mistake(table.span("owner"), "a record of another owner needs its `version`");
     }
     let held = matches!(kind, NameKind::Unique | NameKind::Group);
     if addresses.len() > MEMBERS_MAX || held && addresses.len() != 1 {
-        let span = table.get("addresses").map(|n| n.span);
-        let span = span.or_else(|| table.get("name").map(|n| n.span)).unwrap_or_default();
+        let span = table.span_or("addresses", table.span("name"));
         let message = format!("{} addresses for such a record", addresses.len());
         let most = if held { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
-        build.out.add(Mistake::new(span, message).hint(most));
+        build.out.refuse(span, message, most);
     }
     let (server, owner, member_owner) = (server?, owner?, member_owner?);
     let name: NetbiosName = table.text("name")?.parse().ok()?;
     let state_word = table.text("state").unwrap_or("active");
-    let (state, is_static) = (state_of(state_word), table.switch("static").unwrap_or(false));
+    let (state, is_static) =
+        (table.value("state").unwrap_or(RecordState::Active), table.is_on("static"));
     let version = table.count("version");
     let words = build.words();
     let adjective = if is_static { " static" } else { "" };
@@ -391,14 +362,5 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let record =
         PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
     let step = at_server(build, server, says, OperatorAction::PutRecord(record));
-    Some(given.into_iter().fold(step.tells(Changed { server, name, put: true }), Step::tells))
-}
-
-/// The state that a word names.
-pub fn state_of(word: &str) -> RecordState {
-    match word {
-        "released" => RecordState::Released,
-        "tombstone" => RecordState::Tombstone,
-        _ => RecordState::Active,
-    }
+    Some(given.into_iter().fold(step.tells(RecordChanged { server, name, put: true }), Step::tells))
 }

@@ -5,9 +5,16 @@ use crate::scenario::grammar::Kind::*;
 
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::parameters::{Parameters, Setting, Worded, Written, parameters, words};
-use crate::wins::{CommitMode, GroupMask, StaticType, WinsProfile};
+use crate::wins::{CommitMode, GroupMask, NameKind, RecordState, StaticType, WinsProfile};
 
 words! { CommitMode { "lazy" => Lazy, "strict" => Strict } }
+words! { RecordState { "active" => Active, "released" => Released, "tombstone" => Tombstone } }
+words! { NameKind {
+    "unique" => Unique,
+    "group" => Group,
+    "internet-group" => InternetGroup,
+    "multihomed" => Multihomed,
+} }
 words! { StaticType {
     "unique" => Unique,
     "group" => Group,
@@ -187,12 +194,6 @@ pub static SERVER: Spec = Spec {
         ],
     )
 };
-
-/// What a record in a database can be.
-pub const RECORD_KINDS: &[&str] = &["unique", "group", "internet-group", "multihomed"];
-
-/// The states of a record.
-pub const RECORD_STATES: &[&str] = &["active", "released", "tombstone"];
 
 /// A static mapping.
 pub static STATIC: Spec = spec(

@@ -7,7 +7,8 @@ use crate::cluster::{
 };
 use crate::scenario::Build;
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Node, Span};
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Build<'_> {
     /// What decides who is the cluster.
@@ -46,9 +47,8 @@ impl Build<'_> {
 
     fn quorum_disk(&mut self, draft: &Draft<'_>, name: &str, node: &Node) -> Option<ResourceId> {
         let config = &draft.plan.config;
-        let numbered = (0u16..).map(ResourceId).zip(&config.resources);
         let disk = draft.disk(name);
-        let found = numbered.into_iter().find(|(_, r)| {
+        let found = draft.numbered().find(|(_, r)| {
             matches!(r.kind, ResourceKind::PhysicalDisk { disk: own, .. } if Some(own) == disk)
         });
         let Some((id, resource)) = found else {
@@ -65,17 +65,12 @@ impl Build<'_> {
                 "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" or \
                  \"majority-node-set\"",
             );
-            self.out.add(match known.is_empty() {
-                true => {
-                    mistake.note("the cluster has no disk: write disk.quorum = { letter = \"Q\" }")
-                }
-                false => mistake.note(format!("disks: {}", known.join(", "))),
-            });
+            let none = "the cluster has no disk: write disk.quorum = { letter = \"Q\" }";
+            self.out.add(mistake.note(format!("disks: {}", known.join(", "))).if_none(none));
             return None;
         };
         if !resource.depends_on.is_empty() {
-            let table = draft.resources[usize::from(id.0)].table;
-            let span = table.and_then(|t| t.get("depends_on")).map_or(node.span, |n| n.span);
+            let span = draft.at(id, "depends_on");
             let message = format!("the quorum resource `{}` depends on something", resource.name);
             let mistake = Mistake::new(span, message).hint("remove it");
             self.out.add(mistake.note("it is the first to go online: error 5069 (Q175664)"));
@@ -86,65 +81,39 @@ impl Build<'_> {
     /// Everything that needs all resources to be known.
     pub(super) fn check_cluster(&mut self, draft: &Draft<'_>) {
         self.check_cycles(draft);
-        for place in 0..draft.config().resources.len() {
-            let id = ResourceId(place as u16);
+        for (id, _) in draft.numbered() {
             self.check_needs(draft, id);
             self.check_owners(draft, id);
             self.check_program(draft, id);
         }
         self.check_singletons(draft);
         self.check_groups(draft);
-        self.check_disks(draft);
     }
 
     /// A cycle of dependencies is named as a path, once.
     fn check_cycles(&mut self, draft: &Draft<'_>) {
-        let resources = &draft.config().resources;
-        // 0 for not seen, 1 for on the way, 2 for done.
-        let mut seen = vec![0u8; resources.len()];
-        for start in 0..resources.len() {
-            // Every entry is a resource and how many of its dependencies were followed.
-            let mut way: Vec<(usize, usize)> = vec![(start, 0)];
-            if seen[start] != 0 {
-                continue;
-            }
-            seen[start] = 1;
-            while let Some(&mut (at, ref mut next)) = way.last_mut() {
-                let Some(to) = resources[at].depends_on.get(*next) else {
-                    seen[at] = 2;
+        let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
+        let mut seen = BTreeSet::new();
+        for (start, own) in draft.numbered() {
+            // Every entry is a resource and those of its dependencies that are still to be followed.
+            let mut way =
+                Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
+            while let Some((at, next)) = way.last_mut().map(|(at, rest)| (*at, rest.next())) {
+                let Some(&to) = next else {
                     way.pop();
                     continue;
                 };
-                *next += 1;
-                let to = usize::from(to.0);
-                match seen[to] {
-                    0 => {
-                        seen[to] = 1;
-                        way.push((to, 0));
-                    }
-                    1 => self.report_cycle(draft, &way, to),
-                    _ => {}
+                if seen.insert(to) {
+                    way.push((to, of(to).depends_on.iter()));
+                } else if let Some(from) = way.iter().position(|(on, _)| *on == to) {
+                    let cycle = way[from..].iter().map(|(on, _)| *on).chain([to]);
+                    let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
+                    let message = format!("these resources depend on each other: {names}");
+                    let hint = "none of them could go online first";
+                    self.out.refuse(draft.at(at, "depends_on"), message, hint);
                 }
             }
         }
-    }
-
-    fn report_cycle(&mut self, draft: &Draft<'_>, way: &[(usize, usize)], to: usize) {
-        let from = way.iter().position(|(at, _)| *at == to).unwrap_or(0);
-        let mut names: Vec<&str> =
-            way[from..].iter().map(|(at, _)| draft.config().resources[*at].name.as_str()).collect();
-        names.push(draft.config().resources[to].name.as_str());
-        let last = way.last().map_or(to, |(at, _)| *at);
-        let span = self.setting_span(draft, ResourceId(last as u16), "depends_on");
-        let message = format!("these resources depend on each other: {}", names.join(" -> "));
-        let mistake = Mistake::new(span, message);
-        self.out.add(mistake.hint("none of them could go online first"));
-    }
-
-    /// Where a key of a resource stands, or the resource if it is not there.
-    fn setting_span(&self, draft: &Draft<'_>, id: ResourceId, key: &str) -> Span {
-        let own = &draft.resources[usize::from(id.0)];
-        own.table.and_then(|t| t.get(key)).map_or(own.span, |n| n.span)
     }
 
     /// What each type must depend on.
@@ -165,17 +134,14 @@ impl Build<'_> {
         };
         let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
         let names = names.count();
-        let span = self.setting_span(draft, id, "depends_on");
+        let (name, span) = (&resource.name, draft.at(id, "depends_on"));
         match &resource.kind {
             ResourceKind::NetworkName { .. } if !addresses(false) => {
-                let message =
-                    format!("the network name `{}` depends on no IP Address", resource.name);
-                let mistake = Mistake::new(span, message);
-                self.out.add(mistake.hint("add one of its group to `depends_on`"));
+                let message = format!("the network name `{name}` depends on no IP Address");
+                self.out.refuse(span, message, "add one of its group to `depends_on`");
             }
             ResourceKind::NetworkName { .. } if !addresses(true) => {
-                let message =
-                    format!("the network name `{}` has no address that NetBT uses", resource.name);
+                let message = format!("the network name `{name}` has no address that NetBT uses");
                 let mistake = Mistake::new(span, message);
                 self.out.add(
                     mistake
@@ -187,8 +153,10 @@ impl Build<'_> {
             | ResourceKind::GenericApplication { use_network_name: true, .. }
                 if names != 1 =>
             {
-                let span = self.setting_span(draft, id, "use_network_name");
-                let message = format!("`{}` depends on {}", resource.name, count_word(names));
+                let span = draft.at(id, "use_network_name");
+                let several = format!("{names} network names");
+                let names = if names == 0 { "no network name" } else { &several };
+                let message = format!("`{name}` depends on {names}");
                 let mistake = Mistake::new(span, message);
                 self.out.add(mistake.hint("use_network_name needs exactly one, directly").note(
                     "a name further down the chain gives \"dependency cannot be found\" (Q182193)",
@@ -197,79 +165,62 @@ impl Build<'_> {
             ResourceKind::FileShare { .. }
                 if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
             {
-                let message =
-                    format!("the file share `{}` depends on no network name", resource.name);
-                let mistake = Mistake::new(span, message);
-                self.out.add(mistake.hint("NT 4.0 demands one (Q171791)"));
+                let message = format!("the file share `{name}` depends on no network name");
+                self.out.refuse(span, message, "NT 4.0 demands one (Q171791)");
             }
-            ResourceKind::Wins { .. } => self.check_database(draft, id, addresses(false)),
+            ResourceKind::Wins { .. } => {
+                self.check_database(draft, id, "WINS", [addresses(false), true])
+            }
             ResourceKind::Dhcp { .. } => {
-                self.check_database(draft, id, draft.plan.address_below(id).is_some());
-                if draft.plan.name_below(id).is_none() {
-                    self.missing_below("DHCP", &resource.name, "Network Name", span);
-                }
+                let (address, name) = (draft.plan.address_below(id), draft.plan.name_below(id));
+                self.check_database(draft, id, "DHCP", [address.is_some(), name.is_some()]);
             }
             _ => {}
         }
     }
 
-    fn missing_below(&mut self, what: &str, name: &str, kind: &str, span: Span) {
-        let message = format!("the {what} resource `{name}` depends on no {kind}");
-        self.out.add(Mistake::new(span, message).hint("add one of its group to `depends_on`"));
-    }
-
     /// WINS and DHCP keep their databases on a disk of their group and serve at one of its addresses.
-    fn check_database(&mut self, draft: &Draft<'_>, id: ResourceId, has_address: bool) {
-        let resource = &draft.config().resources[usize::from(id.0)];
-        let (what, paths) = match &resource.kind {
-            ResourceKind::Wins { database_path, backup_path } => {
-                ("WINS", [("database_path", database_path), ("backup_path", backup_path)])
-            }
-            ResourceKind::Dhcp { database_path, backup_path } => {
-                ("DHCP", [("database_path", database_path), ("backup_path", backup_path)])
-            }
-            _ => return,
-        };
-        let span = self.setting_span(draft, id, "depends_on");
-        let letters = disk_letters(draft, id);
-        for (missing, kind) in [(letters.is_empty(), "Physical Disk"), (!has_address, "IP Address")]
-        {
-            if missing {
-                self.missing_below(what, &resource.name, kind, span);
-            }
+    /// `has` says whether they have the address, and the name, that they need.
+    fn check_database(&mut self, draft: &Draft<'_>, id: ResourceId, what: &str, has: [bool; 2]) {
+        let (name, letters) = (draft.full_name(id), disk_letters(draft, id));
+        let needed = [
+            ("Physical Disk", !letters.is_empty()),
+            ("IP Address", has[0]),
+            ("Network Name", has[1]),
+        ];
+        for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
+            let message = format!("the {what} resource `{name}` depends on no {kind}");
+            let hint = "add one of its group to `depends_on`";
+            self.out.refuse(draft.at(id, "depends_on"), message, hint);
         }
-        for (key, path) in paths {
-            let table = draft.resources[usize::from(id.0)].table;
-            let Some(node) = table.and_then(|t| t.get(key)) else { continue };
-            self.check_path(path, key, &letters, node.span);
+        let table = draft.resources[usize::from(id.0)].table;
+        for key in ["database_path", "backup_path"] {
+            let Some(path) = table.and_then(|table| table.text(key)) else { continue };
+            self.check_path(path, key, &letters, draft.at(id, key));
         }
     }
 
     fn check_path(&mut self, path: &str, key: &str, letters: &[char], span: Span) {
         let lower = path.to_lowercase();
         let rule = "such a path ends with a backslash and lies on a disk the resource depends on";
-        let mut refuse = |message: String, hint: String| {
-            self.out.add(Mistake::new(span, message).hint(hint).note(rule));
-        };
         let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
         let rooted = path.get(1..3) == Some(":\\") && letter.is_ascii_alphabetic();
-        if lower.trim_start_matches('%').starts_with("systemroot") {
-            let message = format!("`{key}` is on each node's own disk");
-            return refuse(message, "it begins with systemroot".to_string());
-        }
-        if !rooted {
-            let message = format!("`{key}` has no drive letter");
-            return refuse(message, "write F:\\wins\\".to_string());
-        }
-        if !path.ends_with('\\') {
-            let message = format!("`{key}` does not end with a backslash");
-            return refuse(message, format!("write {path}\\"));
-        }
-        if !letters.is_empty() && !letters.contains(&letter) {
-            let known: Vec<String> = letters.iter().map(|l| format!("{l}:")).collect();
-            let message = format!("the resource does not depend on disk {letter}:");
-            refuse(message, format!("it depends on {}", known.join(", ")));
-        }
+        let (message, hint) = if lower.trim_start_matches('%').starts_with("systemroot") {
+            (format!("`{key}` is on each node's own disk"), "it begins with systemroot".into())
+        } else if !rooted {
+            (format!("`{key}` has no drive letter"), "write F:\\wins\\".into())
+        } else if !path.ends_with('\\') {
+            (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
+        } else if !letters.is_empty() && !letters.contains(&letter) {
+            let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
+            (
+                format!("the resource does not depend on disk {letter}:"),
+                format!("it depends on {known}"),
+            )
+        } else {
+            return;
+        };
+        self.out.add(Mistake::new(span, message).hint(hint).note(rule));
     }
 
     /// Preferred owners, and those of the other resources of the group, must leave a node to run it.
@@ -282,15 +233,11 @@ impl Build<'_> {
                 config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
             if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
                 let network = &config.networks[usize::from(network.0)].name;
-                let host = draft.plan.hosts[usize::from(node.0) - 1];
-                let name = self.plan.hosts[host.index()].name.clone();
-                let span = self.setting_span(draft, id, "possible_owners");
+                let name = self.words().node(&draft.plan, node).to_string();
+                let span = draft.at(id, "possible_owners");
                 let message = format!("`{name}` has no adapter on network `{network}`");
-                let mistake = Mistake::new(span, message);
-                self.out.add(
-                    mistake
-                        .hint("leave it out of `possible_owners`, or give it one with `also_on`"),
-                );
+                let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
+                self.out.refuse(span, message, hint);
             }
         }
     }
@@ -299,34 +246,36 @@ impl Build<'_> {
     fn check_program(&mut self, draft: &Draft<'_>, id: ResourceId) {
         let resource = &draft.config().resources[usize::from(id.0)];
         let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
-        for node in owners(draft, resource).iter() {
-            let host = draft.plan.hosts[usize::from(node.0) - 1];
-            let span = self.setting_span(draft, id, "service");
-            if !self.has_program(host, service, span) {
-                return;
-            }
-        }
+        let host = |node: NodeId| draft.plan.hosts[usize::from(node.0) - 1];
+        let hosts = Vec::from_iter(owners(draft, resource).iter().map(host));
+        self.have_program(&hosts, service, draft.at(id, "service"));
     }
 
-    /// Types of which a cluster has one.
+    /// Types of which a cluster has one; and a disk is the resource of one group at most.
     fn check_singletons(&mut self, draft: &Draft<'_>) {
-        let word = |kind: &ResourceKind| match kind {
-            ResourceKind::TimeService => Some("Time Service"),
-            ResourceKind::Wins { .. } => Some("WINS service"),
-            ResourceKind::Dhcp { .. } => Some("DHCP service"),
-            _ => None,
-        };
-        let mut first: Vec<(&str, &str)> = Vec::new();
-        for (place, resource) in draft.config().resources.iter().enumerate() {
-            let Some(word) = word(&resource.kind) else { continue };
-            let Some((_, other)) = first.iter().find(|(known, _)| *known == word) else {
-                first.push((word, &resource.name));
-                continue;
+        let mut first = BTreeMap::new();
+        for (id, resource) in draft.numbered() {
+            let (key, what) = match resource.kind {
+                ResourceKind::TimeService => ("type", "Time Service"),
+                ResourceKind::Wins { .. } => ("type", "WINS service"),
+                ResourceKind::Dhcp { .. } => ("type", "DHCP service"),
+                ResourceKind::PhysicalDisk { disk, .. } => {
+                    ("disk", &*draft.config().disks[usize::from(disk.0)].name)
+                }
+                _ => continue,
             };
-            let span = self.setting_span(draft, ResourceId(place as u16), "type");
-            let message = format!("a cluster has one {word}, and `{other}` is it");
-            let mistake = Mistake::new(span, message);
-            self.out.add(mistake.hint("error 5017"));
+            let (span, other) =
+                (draft.at(id, key), *first.entry((key, what)).or_insert(&resource.name));
+            if *other != resource.name && key == "disk" {
+                let message = format!("disk `{what}` is already that of resource `{other}`");
+                self.out.refuse(span, message, "a disk is one resource");
+            } else if *other != resource.name {
+                self.out.refuse(
+                    span,
+                    format!("a cluster has one {what}, and `{other}` is it"),
+                    "error 5017",
+                );
+            }
         }
     }
 
@@ -335,13 +284,12 @@ impl Build<'_> {
         let config = draft.config();
         for (place, group) in config.groups.iter().enumerate() {
             let mut can: NodeSet = config.node_ids().collect();
-            let own = config.resources.iter().enumerate();
-            let own = own.filter(|(_, r)| usize::from(r.group.0) == place);
-            for (id, resource) in own {
+            for (id, resource) in draft.numbered().filter(|(_, r)| usize::from(r.group.0) == place)
+            {
                 let before = can;
                 can = can.and(owners(draft, resource));
                 if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
-                    let span = self.setting_span(draft, ResourceId(id as u16), "possible_owners");
+                    let span = draft.at(id, "possible_owners");
                     let message = format!("no node can run all of group `{}`", group.name);
                     let mistake = Mistake::new(span, message);
                     self.out.add(
@@ -351,36 +299,16 @@ impl Build<'_> {
                     );
                 }
             }
-            let out: Vec<NodeId> =
-                group.preferred_owners.iter().copied().filter(|n| !can.contains(*n)).collect();
-            let node = draft.groups[place].table.and_then(|t: &Table| t.get("preferred"));
-            if let (Some(node), Some(first)) = (node, out.first())
+            let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
+            let node = draft.groups[place].table.get("preferred");
+            if let (Some(node), Some(first)) = (node, out)
                 && !can.is_empty()
             {
-                let host = draft.plan.hosts[usize::from(first.0) - 1];
-                let name = self.plan.hosts[host.index()].name.clone();
+                let name = self.words().node(&draft.plan, *first).to_string();
                 let message = format!("`{name}` cannot run group `{}`", group.name);
-                let mistake = Mistake::new(node.span, message);
-                self.out
-                    .add(mistake.hint("it is no possible owner of all its resources: error 5071"));
+                let hint = "it is no possible owner of all its resources: error 5071";
+                self.out.refuse(node.span, message, hint);
             }
-        }
-    }
-
-    /// A disk is the resource of one group at most.
-    fn check_disks(&mut self, draft: &Draft<'_>) {
-        let mut first: Vec<(u16, usize)> = Vec::new();
-        for (place, resource) in draft.config().resources.iter().enumerate() {
-            let ResourceKind::PhysicalDisk { disk, .. } = resource.kind else { continue };
-            let Some((_, other)) = first.iter().find(|(known, _)| *known == disk.0) else {
-                first.push((disk.0, place));
-                continue;
-            };
-            let span = self.setting_span(draft, ResourceId(place as u16), "disk");
-            let other = draft.resource_name(ResourceId(*other as u16));
-            let name = &draft.config().disks[usize::from(disk.0)].name;
-            let message = format!("disk `{name}` is already that of resource `{other}`");
-            self.out.add(Mistake::new(span, message).hint("a disk is one resource"));
         }
     }
 }
@@ -404,11 +332,4 @@ fn disk_letters(draft: &Draft<'_>, id: ResourceId) -> Vec<char> {
     let mut letters: Vec<char> = draft.plan.below(id).into_iter().filter_map(letter).collect();
     letters.sort_unstable();
     letters
-}
-
-fn count_word(names: usize) -> String {
-    match names {
-        0 => "no network name".to_string(),
-        n => format!("{n} network names"),
-    }
 }

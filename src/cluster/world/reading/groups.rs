@@ -4,7 +4,7 @@ use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::cluster::{Failback, GroupConfig, GroupId, ResourceId};
 use crate::measure::definition::slug;
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::{Entry, Node, Table};
+use crate::scenario::document::{Entry, Node};
 use crate::scenario::{Build, values};
 use std::collections::BTreeMap;
 
@@ -17,11 +17,8 @@ pub(super) const CLUSTER_NAME: &str = "cluster-name";
 impl Build<'_> {
     /// The names of all groups and resources, and what is said about the groups.
     pub(super) fn cluster_groups(&mut self, draft: &mut Draft<'_>) {
-        let empty: &[_] = &[];
-        let entries = draft.table.get("group").and_then(Node::table);
-        let entries = entries.map_or(empty, |t| t.entries.as_slice());
-        let own = entries.iter().find(|e| e.key == CLUSTER_GROUP.0);
-        let table = own.and_then(|e| e.node.table());
+        let entries = &draft.table.inner("group").entries;
+        let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
         draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
         let mut plain = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
         for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
@@ -29,20 +26,19 @@ impl Build<'_> {
                 self.mistake(entry.key_span, format!("a cluster has {THINGS_MAX} groups at most"));
                 break;
             }
-            let table = entry.node.table();
+            let table = entry.node.keys();
             if let Some(twin) = plain.insert(slug(&entry.key), &entry.key) {
                 let message = format!("there is a group `{twin}` already");
                 let hint =
                     format!("measures would call both `{}`: choose another name", slug(twin));
-                self.out.add(Mistake::new(entry.key_span, message).hint(hint));
+                self.out.refuse(entry.key_span, message, hint);
             }
             draft.groups.push(DraftGroup { key: entry.key.clone(), table });
         }
         made_by_setup(draft);
         for place in 0..draft.groups.len() {
             let (group, table) = (GroupId(place as u16), draft.groups[place].table);
-            let entries = table.and_then(|t| t.get("resource")).and_then(Node::table);
-            for entry in entries.map_or(empty, |t| t.entries.as_slice()) {
+            for entry in &table.inner("resource").entries {
                 self.add_resource(draft, group, entry);
             }
             let config = self.group_config(draft, place);
@@ -64,16 +60,10 @@ impl Build<'_> {
             );
         } else if draft.resources.iter().any(|r| r.group == group && r.key == entry.key) {
             let message = format!("`{}` is a resource that setup makes", entry.key);
-            self.out.add(Mistake::new(entry.key_span, message).hint("choose another name"));
+            self.out.refuse(entry.key_span, message, "choose another name");
         } else {
-            let (key, span) = (entry.key.clone(), entry.key_span);
-            draft.resources.push(DraftResource {
-                key,
-                group,
-                span,
-                table: Some(table),
-                known: true,
-            });
+            let (key, span, table) = (entry.key.clone(), entry.key_span, Some(table));
+            draft.resources.push(DraftResource { key, group, span, table, known: true });
         }
     }
 
@@ -83,15 +73,13 @@ impl Build<'_> {
             key if key == CLUSTER_GROUP.0 => CLUSTER_GROUP.1.to_string(),
             key => key.to_string(),
         };
-        let empty = Table::default();
-        let table = group.table.unwrap_or(&empty);
+        let table = group.table;
         let preferred = table.get("preferred").map(|n| self.node_list(&draft.plan, n));
         let preferred_owners = preferred.unwrap_or_default();
         let failback = table.get("failback").map(|n| self.failback(n)).unwrap_or(Failback::Prevent);
-        if let (Some(node), Failback::Immediate | Failback::Window { .. }, true) =
-            (table.get("failback"), failback, preferred_owners.is_empty())
-        {
-            let mistake = Mistake::new(node.span, format!("group `{name}` prefers no node"));
+        if failback != Failback::Prevent && preferred_owners.is_empty() {
+            let mistake =
+                Mistake::new(table.span("failback"), format!("group `{name}` prefers no node"));
             let mistake = mistake.hint("add `preferred`: it goes back to the first of them");
             self.out.add(mistake.based_on(Basis::Around));
         }
@@ -138,8 +126,7 @@ impl Build<'_> {
 fn made_by_setup(draft: &mut Draft<'_>) {
     let quorum = draft.table.text("quorum").unwrap_or_default();
     let disk = draft.disk(quorum);
-    let resources = draft.groups.iter().filter_map(|g| g.table?.get("resource")?.table());
-    let mut resources = resources.flat_map(|t| &t.entries);
+    let mut resources = draft.groups.iter().flat_map(|g| &g.table.inner("resource").entries);
     let has_it = resources.any(|entry| {
         let Some(table) = entry.node.table() else { return false };
         let disk = table.text("disk").unwrap_or(&entry.key);
@@ -153,14 +140,8 @@ fn made_by_setup(draft: &mut Draft<'_>) {
         keys.extend([CLUSTER_IP, CLUSTER_NAME]);
     }
     for key in keys {
-        let (key, span) = (key.to_string(), draft.span);
-        draft.resources.push(DraftResource {
-            key,
-            group: GroupId(0),
-            span,
-            table: None,
-            known: true,
-        });
+        let (key, group, span) = (key.to_string(), GroupId(0), draft.span);
+        draft.resources.push(DraftResource { key, group, span, table: None, known: true });
     }
 }
 

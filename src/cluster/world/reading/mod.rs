@@ -8,19 +8,20 @@ mod checks;
 mod groups;
 mod profile;
 mod refs;
-mod resources;
+pub(super) mod resources;
 mod servers;
 
 use super::CLUSTER_KEY;
 use super::explain::in_words;
 use super::plan::{ClusterPlan, SharedDiskPlan};
 use crate::base::SimDuration;
+use crate::cluster::world::grammar::SWITCHES;
 use crate::cluster::{
     ClusterConfig, ClusterProfile, DiskConfig, DiskId, GroupId, NetworkConfig, NetworkId,
-    NetworkRole, NodeConfig, NodeId, NodeSet, QuorumKind, ResourceId, StartSwitches,
+    NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, StartSwitches,
 };
-use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::{Entry, Node, Span, Table};
+use crate::scenario::diagnose::{Basis, Mistake};
+use crate::scenario::document::{Entry, Node, Span, Table, text_node};
 use crate::scenario::language::DISK_PARAMETERS;
 use crate::scenario::{Build, DurationRange, HostRef, in_capitals, values};
 use crate::sim::disk::DiskParams;
@@ -45,7 +46,7 @@ struct Draft<'a> {
 /// A group: its key in the file, and its table there.
 struct DraftGroup<'a> {
     key: String,
-    table: Option<&'a Table>,
+    table: &'a Table,
 }
 
 /// A resource: its key in the file, and its table there; none for one that setup makes.
@@ -73,7 +74,7 @@ impl Build<'_> {
             self.cluster_resources(&mut draft);
             self.quorum(&mut draft);
             self.check_cluster(&draft);
-            self.start_switches(&mut draft);
+            draft.plan.switches = self.start_switches(&draft.plan, table);
             self.mark_nodes(&draft.plan);
             self.plan.parts.of_mut().push(draft.plan);
         }
@@ -114,14 +115,13 @@ impl Build<'_> {
 
     fn draft<'a>(&mut self, entry: &Entry, table: &'a Table) -> Draft<'a> {
         let computer = in_capitals(table.text("computer").unwrap_or(&entry.key));
-        let span = table.get("computer").map_or(entry.key_span, |n| n.span);
+        let span = table.span_or("computer", entry.key_span);
         if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
-            let mistake = Mistake::new(span, error.to_string());
-            self.out.add(mistake.hint("set `computer` to a shorter one"));
+            self.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
         } else if let Some(host) = self.hosts_by_computer.get(&computer) {
             let host = self.plan.hosts[host.index()].name.clone();
             let message = format!("network name {computer} is already that of host `{host}`");
-            self.out.add(Mistake::new(span, message).hint("set `computer` to another"));
+            self.out.refuse(span, message, "set `computer` to another");
         }
         let config = ClusterConfig {
             name: computer,
@@ -159,7 +159,7 @@ impl Build<'_> {
                 let other = self.plan.cluster_of(host);
                 if let Some(other) = other {
                     let message = format!("host `{name}` is a node of cluster `{}`", other.name);
-                    self.out.add(Mistake::new(item.span, message).hint("a host is in one cluster"));
+                    self.out.refuse(item.span, message, "a host is in one cluster");
                 } else if draft.plan.hosts.contains(&host) {
                     self.mistake(item.span, format!("node `{name}` is listed twice"));
                 } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
@@ -183,7 +183,7 @@ impl Build<'_> {
         let (count, most) =
             (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
         let Some(node) = draft.table.get("nodes") else { return };
-        if count > most && !draft.table.switch("study").unwrap_or(false) {
+        if count > most && !draft.table.is_on("study") {
             let version = in_words(&draft.plan.config.profile);
             let message = format!("{count} nodes are more than {version} supports");
             let mistake = Mistake::new(node.span, message).hint(format!("{most} at most"));
@@ -196,30 +196,15 @@ impl Build<'_> {
         let Some(node) = draft.table.get("networks") else { return };
         let Some(table) = node.table() else { return };
         for entry in &table.entries {
-            let Some(subnet) = self.subnet_named(&entry.key) else {
-                let names = self.plan.subnets.iter().map(|s| s.name.as_str());
-                let mistake =
-                    Mistake::new(entry.key_span, format!("unknown subnet `{}`", entry.key));
-                let known: Vec<&str> = names.clone().collect();
-                let mistake = mistake.suggest(nearest(&entry.key, names));
-                self.out.add(mistake.note(format!("subnets: {}", known.join(", "))));
+            let Some(subnet) = self.subnet(&text_node(&entry.key, entry.key_span)) else {
                 continue;
             };
-            let role = match entry.node.text() {
-                Some("internal") => NetworkRole::Internal,
-                Some("client") => NetworkRole::Client,
-                Some("none") => NetworkRole::None,
-                _ => NetworkRole::All,
-            };
+            let role = table.value(&entry.key).unwrap_or(NetworkRole::All);
             let network = NetworkConfig { name: entry.key.clone(), role };
             draft.plan.config.networks.push(network);
             draft.plan.subnets.push(subnet);
-            for (place, &host) in draft.plan.hosts.iter().enumerate() {
-                let host = &self.plan.hosts[host.index()];
-                let other = host.interfaces.iter().find(|i| i.subnet == subnet);
-                let own = (host.subnet == subnet).then_some(host.address);
-                let address = own.or(other.map(|i| i.address));
-                draft.plan.config.nodes[place].addresses.push(address);
+            for (node, host) in draft.plan.config.nodes.iter_mut().zip(&draft.plan.hosts) {
+                node.addresses.push(self.plan.hosts[host.index()].address_on(subnet));
             }
         }
         self.check_networks(draft, node);
@@ -238,28 +223,18 @@ impl Build<'_> {
             self.out.add(mistake.based_on(Basis::Around));
             return;
         }
-        let address = |node: &NodeConfig, network: &NetworkId| {
-            node.addresses.get(usize::from(network.0)).copied().flatten()
-        };
-        for (place, node) in config.nodes.iter().enumerate() {
-            let others = config.nodes.iter().enumerate().filter(|(other, _)| *other != place);
-            let joined = |other: &NodeConfig| {
-                internal.iter().any(|n| address(node, n).is_some() && address(other, n).is_some())
-            };
-            if let Some((other, _)) = others.into_iter().find(|(_, other)| !joined(other))
-                && other > place
-            {
-                let name =
-                    |place: usize| self.plan.hosts[draft.plan.hosts[place].index()].name.clone();
-                let message = format!(
-                    "no network between nodes joins `{}` and `{}` (event 1079)",
-                    name(place),
-                    name(other)
-                );
-                let span = draft.table.get("networks").map_or(draft.span, |n| n.span);
-                let mistake = Mistake::new(span, message);
-                let mistake = mistake.note("give a host a second adapter with `also_on`");
-                self.out.add(mistake.based_on(Basis::Around));
+        let hosts = Vec::from_iter(draft.plan.hosts.iter().map(|h| &self.plan.hosts[h.index()]));
+        let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
+        for (place, own) in hosts.iter().enumerate() {
+            let both_on = |other: usize, on| own.address_on(on).and(hosts[other].address_on(on));
+            let is_apart =
+                |&at: &usize| at != place && subnets().all(|on| both_on(at, on).is_none());
+            if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
+                let (a, b) = (&own.name, &hosts[other].name);
+                let message =
+                    format!("no network between nodes joins `{a}` and `{b}` (event 1079)");
+                let mistake = Mistake::new(node.span, message).based_on(Basis::Around);
+                self.out.add(mistake.note("give a host a second adapter with `also_on`"));
             }
         }
     }
@@ -276,7 +251,7 @@ impl Build<'_> {
             draft.plan.disks.push(SharedDiskPlan {
                 platter,
                 chkdsk: disk.parse("chkdsk", values::duration),
-                dirty: disk.switch("dirty").unwrap_or(false),
+                dirty: disk.is_on("dirty"),
             });
         }
     }
@@ -290,33 +265,27 @@ impl Build<'_> {
             (Some(c), None) if c.is_ascii_alphabetic() => c.to_ascii_uppercase(),
             _ => {
                 if !text.is_empty() {
-                    let mistake = Mistake::new(node.span, format!("`{text}` is no drive letter"));
-                    self.out.add(mistake.hint("write one letter, D to Z"));
+                    let message = format!("`{text}` is no drive letter");
+                    self.out.refuse(node.span, message, "write one letter, D to Z");
                 }
                 return '?';
             }
         };
         let other = draft.plan.config.disks.iter().find(|d| d.letter == letter);
         if letter < 'D' {
-            let mistake = Mistake::new(node.span, format!("letter {letter} is each node's own"));
-            self.out.add(mistake.hint("shared disks have D to Z"));
+            let message = format!("letter {letter} is each node's own");
+            self.out.refuse(node.span, message, "shared disks have D to Z");
         } else if let Some(other) = other {
             let message = format!("disk `{name}` has the letter of disk `{}`", other.name);
-            self.out.add(Mistake::new(node.span, message).hint("choose another"));
+            self.out.refuse(node.span, message, "choose another");
         }
         letter
     }
 
     fn signature(&mut self, draft: &Draft<'_>, disk: &Table, place: usize) -> u32 {
         let Some(node) = disk.get("signature") else { return FIRST_SIGNATURE + place as u32 };
-        let text = node.text().unwrap_or_default();
-        let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
-        let signature = u32::from_str_radix(text, 16).unwrap_or_default();
-        let other = draft.plan.config.disks.iter().find(|d| d.signature == signature);
-        if !digits {
-            let mistake = Mistake::new(node.span, format!("`{text}` is no signature"));
-            self.out.add(mistake.hint("write eight hexadecimal digits: \"1A2B3C4D\""));
-        } else if let Some(other) = other {
+        let Some(signature) = self.signature_in(node) else { return 0 };
+        if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
             let message = format!("disk `{}` has this signature already", other.name);
             let mistake = Mistake::new(node.span, message);
             self.out.add(mistake.note("disks are known by their signatures alone (Q243195)"));
@@ -324,37 +293,32 @@ impl Build<'_> {
         signature
     }
 
-    fn start_switches(&mut self, draft: &mut Draft<'_>) {
-        let words = draft.table.items("switches");
-        let mut switches = Build::switches_of(words);
-        if let Some(node) = draft.table.get("force_quorum") {
-            switches.force_quorum = Some(self.node_set(&draft.plan, node));
-            if draft.plan.config.quorum != QuorumKind::MajorityNodeSet {
-                let mistake = Mistake::new(node.span, "only a majority node set is forced");
-                self.out.add(mistake.hint("a disk quorum has fixquorum (KB 258078)"));
-            }
+    /// The signature of a disk.
+    pub(crate) fn signature_in(&mut self, node: &Node) -> Option<u32> {
+        let text = node.text()?;
+        let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
+        if !digits {
+            let hint = "write eight hexadecimal digits: \"1A2B3C4D\"";
+            self.out.refuse(node.span, format!("`{text}` is no signature"), hint);
         }
-        draft.plan.switches = switches;
+        u32::from_str_radix(text, 16).ok().filter(|_| digits)
     }
 
-    /// Switches that stand alone.
-    pub(crate) fn switches_of(words: &[Node]) -> StartSwitches {
-        let given = |word: &str| words.iter().any(|n| n.text() == Some(word));
-        StartSwitches {
-            fix_quorum: given("fixquorum"),
-            no_quorum_logging: given("noquorumlogging"),
-            reset_quorum_log: given("resetquorumlog"),
-            force_quorum: None,
-            account: 0,
+    /// What a table says that the service is started with.
+    pub(crate) fn start_switches(&mut self, cluster: &ClusterPlan, table: &Table) -> StartSwitches {
+        let forced = table.get("force_quorum");
+        let force_quorum = forced.map(|node| self.node_list(cluster, node).into_iter().collect());
+        if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet)
+        {
+            let hint = "a disk quorum has fixquorum (KB 258078)";
+            self.out.refuse(node.span, "only a majority node set is forced", hint);
         }
+        let given = |word| table.items("switches").iter().any(|n| n.text() == Some(word));
+        let [fix_quorum, no_quorum_logging, reset_quorum_log] = SWITCHES.map(given);
+        StartSwitches { fix_quorum, no_quorum_logging, reset_quorum_log, force_quorum, account: 0 }
     }
 
-    /// The nodes of a cluster that a value names.
-    pub(crate) fn node_set(&mut self, cluster: &ClusterPlan, node: &Node) -> NodeSet {
-        self.node_list(cluster, node).into_iter().collect()
-    }
-
-    /// The same, in the order they are written in.
+    /// The nodes of a cluster that a value names, in the order they are written in.
     fn node_list(&mut self, cluster: &ClusterPlan, node: &Node) -> Vec<NodeId> {
         let mut found = Vec::new();
         for item in node.items() {
@@ -404,8 +368,15 @@ impl Draft<'_> {
         place.map(|place| DiskId(place as u16))
     }
 
-    fn resource_name(&self, id: ResourceId) -> &str {
-        &self.config().resources[usize::from(id.0)].name
+    /// All resources, with their numbers.
+    fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
+        (0..).map(ResourceId).zip(&self.config().resources)
+    }
+
+    /// Where a key of a resource stands, or the resource if it is not there.
+    fn at(&self, id: ResourceId, key: &str) -> Span {
+        let own = &self.resources[usize::from(id.0)];
+        own.table.map_or(own.span, |table| table.span_or(key, own.span))
     }
 }
 

@@ -4,72 +4,53 @@ use super::Draft;
 use crate::cluster::ClusterProfile;
 use crate::cluster::world::explain::version_word;
 use crate::cluster::world::words::PARAMETERS;
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::parameters::set_parameters;
 use crate::scenario::{Build, HostProfile, values};
 
 impl Build<'_> {
     pub(super) fn cluster_profile(&mut self, draft: &mut Draft<'_>) {
-        let said = draft.table.get("profile").and_then(|n| Some((n.span, named(n.text()?)?)));
-        let mut own: Option<ClusterProfile> = None;
-        for &host in &draft.plan.hosts {
-            let version = self.plan.group_of(host).profile;
-            let name = self.plan.hosts[host.index()].name.clone();
-            let span = draft.table.get("nodes").map_or(draft.span, |n| n.span);
-            let profile = match of_host(version) {
-                Ok(profile) => profile,
-                Err(why) => {
-                    if said.is_none() {
-                        let mistake = Mistake::new(span, format!("`{name}` cannot be a node"));
-                        self.out.add(mistake.hint(why));
-                    }
-                    continue;
-                }
-            };
-            if let Some(first) = &own
-                && said.is_none()
-                && first.version != profile.version
-            {
-                let message = format!(
-                    "`{name}` is {}, the first node {}",
-                    version_word(profile.version),
-                    version_word(first.version)
-                );
-                let mistake = Mistake::new(span, message);
-                self.out.add(mistake.hint("give the cluster its `profile`"));
-            }
-            own.get_or_insert(profile);
-        }
-        let (_, profile) = match (said, own) {
-            (Some(said), _) => said,
-            (None, Some(own)) => (draft.span, own),
-            (None, None) => (draft.span, ClusterProfile::nt40(6)),
-        };
-        draft.plan.config.profile = profile;
+        let said = draft.table.text("profile").and_then(named);
+        let profile = said.or_else(|| self.profile_of_nodes(draft));
+        draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
         self.cluster_parameters(draft);
+    }
+
+    /// That of the first node, of whose version all must be.
+    fn profile_of_nodes(&mut self, draft: &Draft<'_>) -> Option<ClusterProfile> {
+        let (span, mut first) = (draft.table.span("nodes"), None);
+        for &host in &draft.plan.hosts {
+            let name = self.plan.name_of(host);
+            let refuse = |why| self.out.refuse(span, format!("`{name}` cannot be a node"), why);
+            let Ok(own) = of_host(self.plan.group_of(host).profile).map_err(refuse) else {
+                continue;
+            };
+            let [own, first] = [own.version, first.get_or_insert(own).version].map(version_word);
+            if own != first {
+                let message = format!("`{name}` is {own}, the first node {first}");
+                self.out.refuse(span, message, "give the cluster its `profile`");
+            }
+        }
+        first
     }
 
     fn cluster_parameters(&mut self, draft: &mut Draft<'_>) {
         let profile = &mut draft.plan.config.profile;
         draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
-        let profile = &draft.plan.config.profile;
+        let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));
         if profile.arbitration_min > profile.arbitration_max {
-            let node = draft.table.get("arbitration_min").or(draft.table.get("arbitration_max"));
-            let span = node.map_or(draft.span, |n| n.span);
+            let span = at("arbitration_min", "arbitration_max");
             let message = "the shortest arbitration is longer than the longest";
             let hint = format!("{} and {}", profile.arbitration_min, profile.arbitration_max);
-            self.out.add(Mistake::new(span, message).hint(hint));
+            self.out.refuse(span, message, hint);
         }
         if profile.node_lost_after < profile.interface_lost_after {
-            let node =
-                draft.table.get("node_lost_after").or(draft.table.get("interface_lost_after"));
-            let span = node.map_or(draft.span, |n| n.span);
+            let span = at("node_lost_after", "interface_lost_after");
             let message = "a node would count as dead before its interfaces are lost";
             let hint = format!(
                 "heartbeats missed: {} and {}",
                 profile.node_lost_after, profile.interface_lost_after
             );
-            self.out.add(Mistake::new(span, message).hint(hint));
+            self.out.refuse(span, message, hint);
         }
     }
 }

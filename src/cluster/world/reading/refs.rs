@@ -10,7 +10,7 @@ use crate::cluster::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
 use crate::scenario::document::{Node, Span, text_node};
 use crate::scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
-use crate::wire::{NetbiosName, Suffix};
+use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -18,45 +18,32 @@ use std::sync::Arc;
 const LISTED: usize = 24;
 
 /// Things with the names by which a text may call them.
-type Named<T> = Vec<(T, Vec<String>)>;
+type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
+
+/// Something and its cluster; `None` after a mistake.
+type InCluster<T> = Option<(ClusterRef, T)>;
 
 impl Build<'_> {
     /// The cluster a value names; `true`, or nothing, stands for the only one.
     pub(crate) fn cluster_named(&mut self, node: Option<&Node>, span: Span) -> Option<ClusterRef> {
-        let names: Vec<&str> = self.plan.clusters().iter().map(|c| c.name.as_str()).collect();
-        let Some((text, span)) = node.and_then(|n| Some((n.text()?, n.span))) else {
-            if names.len() == 1 {
-                return Some(ClusterRef(0));
-            }
-            let mistake = match names.is_empty() {
-                true => Mistake::new(span, "the scenario has no cluster"),
-                false => Mistake::new(span, "which cluster is meant?").hint("name it"),
-            };
-            let mistake = mistake.note(format!("clusters: {}", names.join(", ")));
-            self.out.add(mistake.based_on(Basis::Scenario));
-            return None;
-        };
-        let found = names.iter().position(|n| *n == text);
-        if found.is_none() {
-            let mistake = Mistake::new(span, format!("unknown cluster `{text}`"));
-            let mistake = mistake.suggest(nearest(text, names.iter().copied()));
-            self.out.add(match names.is_empty() {
-                true => mistake.note("the scenario has none: write [cluster.NAME]"),
-                false => mistake.note(format!("clusters: {}", names.join(", "))),
-            });
+        let names = Vec::from_iter(self.plan.clusters().iter().map(|own| own.name.clone()));
+        if let Some(node) = node.filter(|node| node.text().is_some()) {
+            let none = "the scenario has none: write [cluster.NAME]";
+            return self.one_of(node, "cluster", &names, none).map(ClusterRef);
         }
-        found.map(|i| ClusterRef(i as u32))
+        let mistake = match names.len() {
+            0 => Mistake::new(span, "the scenario has no cluster"),
+            1 => return Some(ClusterRef(0)),
+            _ => Mistake::new(span, "which cluster is meant?").hint("name it"),
+        };
+        let mistake = mistake.note(format!("clusters: {}", names.join(", ")));
+        self.out.add(mistake.based_on(Basis::Scenario));
+        None
     }
 
     /// The one thing of a sort that a text names, in any cluster.
-    fn cluster_thing<T: Copy>(
-        &mut self,
-        what: &str,
-        text: &str,
-        span: Span,
-        list: fn(&ClusterPlan) -> Named<T>,
-    ) -> Option<(ClusterRef, T)> {
-        let text = text.trim();
+    fn thing<T>(&mut self, what: &str, node: &Node, list: Listing<T>) -> InCluster<T> {
+        let (text, span) = (node.text()?.trim(), node.span);
         let mut found = Vec::new();
         let mut known = Vec::new();
         for (place, cluster) in self.plan.clusters().iter().enumerate() {
@@ -84,15 +71,13 @@ impl Build<'_> {
             false => mistake,
         };
         let shown = listed(near, known.iter().map(String::as_str), LISTED);
-        self.out.add(match known.is_empty() {
-            true => mistake.note(format!("no cluster of the scenario has a {what}")),
-            false => mistake.note(format!("{what}s: {shown}")),
-        });
+        let none = format!("no cluster of the scenario has a {what}");
+        self.out.add(mistake.note(format!("{what}s: {shown}")).if_none(&none));
         None
     }
 
-    pub(crate) fn group_named(&mut self, text: &str, span: Span) -> Option<(ClusterRef, GroupId)> {
-        self.cluster_thing("group", text, span, |cluster| {
+    pub(crate) fn group_named(&mut self, node: &Node) -> InCluster<GroupId> {
+        self.thing("group", node, |cluster| {
             let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
             groups
                 .map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()]))
@@ -100,12 +85,8 @@ impl Build<'_> {
         })
     }
 
-    pub(crate) fn resource_named(
-        &mut self,
-        text: &str,
-        span: Span,
-    ) -> Option<(ClusterRef, ResourceId)> {
-        self.cluster_thing("resource", text, span, |cluster| {
+    pub(crate) fn resource_named(&mut self, node: &Node) -> InCluster<ResourceId> {
+        self.thing("resource", node, |cluster| {
             let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
             let names = resources.map(|(id, r)| {
                 let group = &cluster.config.groups[usize::from(r.group.0)].name;
@@ -116,35 +97,50 @@ impl Build<'_> {
         })
     }
 
-    pub(crate) fn disk_named(&mut self, text: &str, span: Span) -> Option<(ClusterRef, DiskId)> {
-        self.cluster_thing("disk", text, span, |cluster| {
+    pub(crate) fn disk_named(&mut self, node: &Node) -> InCluster<DiskId> {
+        self.thing("disk", node, |cluster| {
             let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
             disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
         })
     }
 
-    pub(crate) fn network_named(
-        &mut self,
-        text: &str,
-        span: Span,
-    ) -> Option<(ClusterRef, NetworkId)> {
-        self.cluster_thing("network", text, span, |cluster| {
+    pub(crate) fn network_named(&mut self, node: &Node) -> InCluster<NetworkId> {
+        self.thing("network", node, |cluster| {
             let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
             networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
         })
     }
 
+    /// Things of a sort that a value names, each found by `one`, all of one cluster.
+    pub(crate) fn all_named<T>(
+        &mut self,
+        what: &str,
+        list: &Node,
+        one: fn(&mut Self, &Node) -> InCluster<T>,
+    ) -> InCluster<Vec<T>> {
+        let mut found = None;
+        for item in list.items() {
+            let (cluster, thing) = one(self, item)?;
+            let (first, all) = found.get_or_insert((cluster, Vec::new()));
+            if *first != cluster {
+                self.mistake(item.span, format!("these are {what}s of more than one cluster"));
+                return None;
+            }
+            all.push(thing);
+        }
+        if found.is_none() {
+            self.mistake(list.span, format!("this names no {what}"));
+        }
+        found
+    }
+
     /// A host that is a node of some cluster.
-    pub(crate) fn node_named(&mut self, node: &Node) -> Option<(ClusterRef, NodeId)> {
+    pub(crate) fn node_named(&mut self, node: &Node) -> InCluster<NodeId> {
         let host = self.host(node)?;
         self.node_anywhere(host, node.span)
     }
 
-    pub(crate) fn node_anywhere(
-        &mut self,
-        host: HostRef,
-        span: Span,
-    ) -> Option<(ClusterRef, NodeId)> {
+    pub(crate) fn node_anywhere(&mut self, host: HostRef, span: Span) -> InCluster<NodeId> {
         for (place, cluster) in self.plan.clusters().iter().enumerate() {
             if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
                 return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
@@ -157,7 +153,7 @@ impl Build<'_> {
     }
 
     /// Nodes of one cluster, by names or in words.
-    pub(crate) fn node_target(&mut self, node: &Node) -> Option<(ClusterRef, HostTarget)> {
+    pub(crate) fn node_target(&mut self, node: &Node) -> InCluster<HostTarget> {
         let target = self.target(node)?;
         let cluster = self.one_cluster(&target, node.span)?;
         Some((cluster, target))
@@ -184,21 +180,14 @@ impl Build<'_> {
         self.node_of(&plan, host, node.span)
     }
 
-    /// The name of a Network Name resource that a text gives without its suffix.
-    pub(crate) fn virtual_name(&self, text: &str) -> Option<NetbiosName> {
-        let name = NetbiosName::new(text, Suffix::SERVER).ok()?;
-        self.virtual_address_of(&name).map(|_| name)
-    }
-
     /// The address that goes with a virtual name: that of the first IP Address its resource depends on.
     pub(crate) fn virtual_address_of(&self, name: &NetbiosName) -> Option<Ipv4Addr> {
-        let clusters = self.plan.clusters();
-        let mut names = clusters.iter().flat_map(|cluster| cluster.network_names());
-        names.find(|(own, ..)| own.base() == name.base()).map(|(.., address)| address)
+        let (cluster, resource) = self.network_name(name)?;
+        self.plan.cluster(cluster).address_below(resource)
     }
 
     /// The Network Name resource with this name.
-    pub(crate) fn network_name(&self, name: &NetbiosName) -> Option<(ClusterRef, ResourceId)> {
+    pub(crate) fn network_name(&self, name: &NetbiosName) -> InCluster<ResourceId> {
         (0u32..).map(ClusterRef).zip(self.plan.clusters()).find_map(|(cluster, plan)| {
             let mut names = plan.network_names();
             let found = names.find(|(own, ..)| own.base() == name.base());
@@ -213,7 +202,7 @@ impl Build<'_> {
         let word = text.strip_prefix("all but ").map_or(text, str::trim);
         let others = word != text;
         if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
-            let group = self.group_named(rest, span);
+            let group = self.group_named(&text_node(rest, span));
             return Some(
                 group.and_then(|(cluster, group)| self.owner(cluster, Some(group), others)),
             );

@@ -14,12 +14,11 @@ use crate::scenario::diagnose::{Basis, Mistake, nearest};
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::{Build, HostProfile, in_capitals, values};
 use crate::wins::world::plan::{WinsPlan, fresh_wins};
-use std::net::Ipv4Addr;
 
 /// A type, the keys it must have, and those it may have.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
 
-const PROPERTIES: [Properties; 9] = [
+pub(crate) const PROPERTIES: [Properties; 9] = [
     ("physical-disk", &[], &["disk", "skip_chkdsk", "conditional_mount"]),
     ("ip-address", &["address"], &["network", "netbios"]),
     ("network-name", &["name"], &[]),
@@ -56,14 +55,10 @@ impl Build<'_> {
                 looks_alive: settings.parse("looks_alive", values::interval),
                 is_alive: settings.parse("is_alive", values::interval),
                 pending_timeout: settings.parse("pending_timeout", values::interval),
-                restart_action: match settings.text("restart") {
-                    Some("never") => RestartAction::None,
-                    Some("alone") => RestartAction::Restart,
-                    _ => RestartAction::AffectGroup,
-                },
+                restart_action: settings.value("restart").unwrap_or(RestartAction::AffectGroup),
                 restart_threshold: settings.count("restart_threshold").map(|n| n as u32),
                 restart_period: settings.parse("restart_period", values::duration),
-                separate_monitor: settings.switch("separate_monitor").unwrap_or(false),
+                separate_monitor: settings.is_on("separate_monitor"),
                 checkpoints: self.checkpoints(settings),
             };
             let config = with_own_keys(config);
@@ -74,56 +69,30 @@ impl Build<'_> {
     /// What a resource is; `None` for one that is refused or not understood.
     fn resource_kind(&mut self, draft: &mut Draft<'_>, id: ResourceId) -> Option<ResourceKind> {
         let own = &draft.resources[usize::from(id.0)];
-        let Some(table) = own.table else { return self.made_kind(draft, id) };
+        let Some(table) = own.table else {
+            // Setup has made it.
+            return match own.key.as_str() {
+                CLUSTER_IP => self.virtual_address(draft, draft.table, CLUSTER_IP),
+                CLUSTER_NAME => {
+                    Some(ResourceKind::NetworkName { name: draft.config().name.clone() })
+                }
+                disk => Some(physical_disk(draft.disk(disk)?, &Table::default())),
+            };
+        };
         let node = table.get("type")?;
         let word = node.text().unwrap_or_default();
         if self.refused(draft, word, node.span) || !self.properties(word, table, own.span) {
             return None;
         }
-        let text = |key: &str| table.text(key).unwrap_or_default().to_string();
-        let on = |key: &str| table.switch(key);
-        let kind = match word {
-            "physical-disk" => self.disk_of(draft, own, table).map(|disk| {
-                let skip_chkdsk = on("skip_chkdsk").unwrap_or(false);
-                let conditional_mount = on("conditional_mount").unwrap_or(false);
-                ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
-            }),
-            "ip-address" => {
-                let key = own.key.clone();
-                let netbios = on("netbios").unwrap_or(true);
-                self.virtual_address(draft, table, &key)
-                    .map(|(address, network)| ResourceKind::IpAddress { address, network, netbios })
+        match word {
+            "physical-disk" => Some(physical_disk(self.disk_of(draft, own, table)?, table)),
+            "ip-address" => self.virtual_address(draft, table, &own.key),
+            "wins" => {
+                draft.plan.wins = Some(clustered_wins(draft));
+                plain_kind(word, table)
             }
-            "network-name" => Some(ResourceKind::NetworkName { name: in_capitals(&text("name")) }),
-            "generic-service" => Some(ResourceKind::GenericService {
-                service: text("service"),
-                use_network_name: on("use_network_name").unwrap_or(false),
-            }),
-            "generic-application" => Some(ResourceKind::GenericApplication {
-                command_line: text("command"),
-                use_network_name: on("use_network_name").unwrap_or(false),
-            }),
-            "file-share" => {
-                Some(ResourceKind::FileShare { share: text("share"), path: text("path") })
-            }
-            "time-service" => Some(ResourceKind::TimeService),
-            "wins" | "dhcp" => {
-                let database_path = text("database_path");
-                let backup_path = match table.text("backup_path") {
-                    Some(path) => path.to_string(),
-                    None => format!("{database_path}backup\\"),
-                };
-                Some(match word {
-                    "wins" => ResourceKind::Wins { database_path, backup_path },
-                    _ => ResourceKind::Dhcp { database_path, backup_path },
-                })
-            }
-            _ => None,
-        };
-        if word == "wins" {
-            draft.plan.wins = Some(clustered_wins(draft));
+            _ => plain_kind(word, table),
         }
-        kind
     }
 
     /// A type that this version does not have is refused with the reason it had.
@@ -157,13 +126,11 @@ impl Build<'_> {
             ),
             "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {
                 let message = format!("{service} is no resource here");
-                let mistake = Mistake::new(span, message);
-                self.out.add(mistake.hint("the profile has clusters_wins_and_dhcp = false"));
+                self.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
             }
             "time-service" if profile.version != ClusterVersion::Nt40 => {
                 let message = format!("a {} cluster has no Time Service", in_words(profile));
-                let mistake = Mistake::new(span, message);
-                self.out.add(mistake.hint("the system keeps the clocks of its nodes itself"));
+                self.out.refuse(span, message, "the system keeps the clocks of its nodes itself");
             }
             _ => return false,
         }
@@ -216,26 +183,24 @@ impl Build<'_> {
                 Some(_) => mistake.suggest(nearest(name, known.iter().copied())),
                 None => mistake.hint("say which with `disk`"),
             };
-            self.out.add(match known.is_empty() {
-                true => mistake.note("the cluster has none: write disk.data = { letter = \"F\" }"),
-                false => mistake.note(format!("disks: {}", known.join(", "))),
-            });
+            let none = "the cluster has none: write disk.data = { letter = \"F\" }";
+            self.out.add(mistake.note(format!("disks: {}", known.join(", "))).if_none(none));
         }
         found
     }
 
-    /// The address of an IP Address resource and the network it belongs to.
+    /// An IP Address resource, on the network it belongs to.
     fn virtual_address(
         &mut self,
         draft: &Draft<'_>,
         table: &Table,
         key: &str,
-    ) -> Option<(Ipv4Addr, NetworkId)> {
+    ) -> Option<ResourceKind> {
         let node = table.get("address")?;
         let address = values::address(node.text()?).ok()?;
         let networks = &draft.plan.config.networks;
         let subnet =
-            |n: NetworkId| &self.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()];
+            |n: NetworkId| self.plan.subnets[draft.plan.subnets[usize::from(n.0)].index()].prefix;
         let all = (0..networks.len() as u8).map(NetworkId);
         let fits = all.into_iter().find(|n| subnet(*n).contains(address));
         let said = table.get("network");
@@ -256,13 +221,9 @@ impl Build<'_> {
             self.out.add(mistake.based_on(Basis::Around));
             return None;
         };
-        let place = subnet(network);
-        let (text, name) = (
-            format!("{}/{}", place.network, place.prefix),
-            networks[usize::from(network.0)].name.clone(),
-        );
+        let (place, name) = (subnet(network), &networks[usize::from(network.0)].name);
         if !place.contains(address) {
-            let message = format!("{address} is no address of network `{name}` ({text})");
+            let message = format!("{address} is no address of network `{name}` ({place})");
             let mistake = Mistake::new(node.span, message);
             let mistake = match fits {
                 Some(n) => mistake.hint(format!("it fits `{}`", networks[usize::from(n.0)].name)),
@@ -275,33 +236,14 @@ impl Build<'_> {
         if matches!(role, NetworkRole::Internal | NetworkRole::None) {
             let span = said.unwrap_or(node).span;
             let message = format!("network `{name}` is not for clients");
-            let mistake = Mistake::new(span, message);
-            self.out.add(mistake.hint("make it \"all\" or \"client\", or take another network"));
+            let hint = "make it \"all\" or \"client\", or take another network";
+            self.out.refuse(span, message, hint);
         }
         let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
         let subnet = draft.plan.subnets[usize::from(network.0)];
         self.take_address(subnet, address, &owner, node.span);
-        Some((address, network))
-    }
-
-    /// The resources that setup makes.
-    fn made_kind(&mut self, draft: &Draft<'_>, id: ResourceId) -> Option<ResourceKind> {
-        let key = draft.resources[usize::from(id.0)].key.clone();
-        match key.as_str() {
-            CLUSTER_IP => {
-                self.virtual_address(draft, draft.table, &key).map(|(address, network)| {
-                    ResourceKind::IpAddress { address, network, netbios: true }
-                })
-            }
-            CLUSTER_NAME => {
-                Some(ResourceKind::NetworkName { name: draft.plan.config.name.clone() })
-            }
-            disk => draft.disk(disk).map(|disk| ResourceKind::PhysicalDisk {
-                disk,
-                skip_chkdsk: false,
-                conditional_mount: false,
-            }),
-        }
+        let netbios = table.switch("netbios").unwrap_or(true);
+        Some(ResourceKind::IpAddress { address, network, netbios })
     }
 
     fn possible_owners(&mut self, draft: &Draft<'_>, table: &Table) -> Vec<crate::cluster::NodeId> {
@@ -324,8 +266,8 @@ impl Build<'_> {
             let Some(key) = self.registry_key(node) else { continue };
             if keys.contains(&key) {
                 let message = format!("`{key}` is checkpointed twice for this resource");
-                let mistake = Mistake::new(node.span, message);
-                self.out.add(mistake.hint("the second is refused: error 183, already there"));
+                let hint = "the second is refused: error 183, already there";
+                self.out.refuse(node.span, message, hint);
                 continue;
             }
             keys.push(key);
@@ -341,56 +283,42 @@ impl Build<'_> {
         table: &Table,
     ) -> Vec<ResourceId> {
         let own = &draft.resources[usize::from(id.0)];
-        let mut found = Vec::new();
+        let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
+        let (here, mut found) = (group(own), Vec::new());
         for node in table.items("depends_on") {
             let Some(text) = node.text() else { continue };
             let is = |r: &DraftResource<'_>| {
-                let group = &draft.groups[usize::from(r.group.0)].key;
-                r.key == text || text.split_once('/').is_some_and(|(g, k)| g == group && k == r.key)
+                r.key == text || text.split_once('/') == Some((group(r), &r.key))
             };
             let in_group = draft.resources.iter().position(|r| r.group == own.group && is(r));
-            match in_group {
-                Some(place) if place == usize::from(id.0) => {
+            match in_group.ok_or_else(|| draft.resources.iter().find(|r| is(r)).map(group)) {
+                Ok(place) if place == usize::from(id.0) => {
                     self.mistake(node.span, format!("`{text}` cannot depend on itself"));
                 }
-                Some(place) if found.contains(&ResourceId(place as u16)) => {
+                Ok(place) if found.contains(&ResourceId(place as u16)) => {
                     self.mistake(node.span, "this resource is listed twice");
                 }
-                Some(place) => found.push(ResourceId(place as u16)),
-                None => self.no_such_dependency(draft, own, text, node.span, &is),
+                Ok(place) => found.push(ResourceId(place as u16)),
+                Err(Some(other)) => {
+                    let message = format!("`{text}` is in group `{other}`, not in `{here}`");
+                    self.out.refuse(
+                        node.span,
+                        message,
+                        "dependencies stay within a group (Q171791)",
+                    );
+                }
+                Err(None) => {
+                    let near =
+                        draft.resources.iter().filter(|r| r.group == own.group).map(|r| &r.key);
+                    let known = Vec::from_iter(near.filter(|key| **key != own.key));
+                    let message = format!("group `{here}` has no resource `{text}`");
+                    let mistake =
+                        Mistake::new(node.span, message).among(text, "resources there", &known);
+                    self.out.add(mistake.if_none("it has no other resource"));
+                }
             }
         }
         found
-    }
-
-    fn no_such_dependency(
-        &mut self,
-        draft: &Draft<'_>,
-        own: &DraftResource<'_>,
-        text: &str,
-        span: Span,
-        is: &dyn Fn(&DraftResource<'_>) -> bool,
-    ) {
-        let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
-        if let Some(other) = draft.resources.iter().find(|r| is(r)) {
-            let message =
-                format!("`{text}` is in group `{}`, not in `{}`", group(other), group(own));
-            let mistake = Mistake::new(span, message);
-            self.out.add(mistake.hint("dependencies stay within a group (Q171791)"));
-            return;
-        }
-        let known: Vec<&str> = draft
-            .resources
-            .iter()
-            .filter(|r| r.group == own.group && r.key != own.key)
-            .map(|r| r.key.as_str())
-            .collect();
-        let message = format!("group `{}` has no resource `{text}`", group(own));
-        let mistake = Mistake::new(span, message).suggest(nearest(text, known.iter().copied()));
-        self.out.add(match known.is_empty() {
-            true => mistake.note("it has no other resource"),
-            false => mistake.note(format!("resources there: {}", known.join(", "))),
-        });
     }
 }
 
@@ -435,4 +363,33 @@ fn a(word: &str) -> String {
 /// Stands for a resource that could not be read.
 fn harmless() -> ResourceKind {
     ResourceKind::GenericApplication { command_line: String::new(), use_network_name: false }
+}
+
+fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
+    let [skip_chkdsk, conditional_mount] =
+        ["skip_chkdsk", "conditional_mount"].map(|key| table.is_on(key));
+    ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
+}
+
+/// A resource of a type that refers to nothing else of its cluster.
+pub(crate) fn plain_kind(word: &str, table: &Table) -> Option<ResourceKind> {
+    let text = |key| table.text(key).unwrap_or_default().to_string();
+    let (database_path, use_network_name) =
+        (text("database_path"), table.is_on("use_network_name"));
+    let backup_path =
+        table.text("backup_path").map_or(format!("{database_path}backup\\"), Into::into);
+    Some(match word {
+        "network-name" => ResourceKind::NetworkName { name: in_capitals(&text("name")) },
+        "generic-service" => {
+            ResourceKind::GenericService { service: text("service"), use_network_name }
+        }
+        "generic-application" => {
+            ResourceKind::GenericApplication { command_line: text("command"), use_network_name }
+        }
+        "file-share" => ResourceKind::FileShare { share: text("share"), path: text("path") },
+        "time-service" => ResourceKind::TimeService,
+        "wins" => ResourceKind::Wins { database_path, backup_path },
+        "dhcp" => ResourceKind::Dhcp { database_path, backup_path },
+        _ => return None,
+    })
 }

@@ -3,7 +3,6 @@
 use super::refs::group_key;
 use crate::cluster::ResourceKind;
 use crate::cluster::world::plan::ClusterPlan;
-use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::{Build, HostRef, WorldPlan};
 use std::net::Ipv4Addr;
@@ -16,10 +15,10 @@ impl<'a> Build<'a> {
             let nodes = cluster.hosts.clone();
             let own = nodes.iter().find(|h| self.plan.own_wins(**h).is_some());
             if let Some((host, node)) = own.copied().zip(table.get("type")) {
-                let name = &self.plan.hosts[host.index()].name;
+                let name = self.plan.name_of(host);
                 let message = format!("node `{name}` runs a WINS server of its own");
-                let mistake = Mistake::new(node.span, message);
-                self.out.add(mistake.hint("a machine runs one: that of the cluster, or its own"));
+                let hint = "a machine runs one: that of the cluster, or its own";
+                self.out.refuse(node.span, message, hint);
                 continue;
             }
             let (Some(fresh), Some(&first)) = (cluster.wins.clone(), nodes.first()) else {
