@@ -4,6 +4,7 @@
 //! A run starts at `SimTime::ZERO`, which scenario files call 00:00 of the first day. 2^64 nanoseconds
 //! are 584 years; sums saturate at that far end instead of wrapping.
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::{Add, AddAssign, Div, Mul, Sub};
 
@@ -12,7 +13,7 @@ use std::ops::{Add, AddAssign, Div, Mul, Sub};
 pub struct SimTime(pub u64);
 
 /// A length of simulated time in nanoseconds.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct SimDuration(pub u64);
 
 /// What a host's own clock says: nanoseconds since 1970 (UTC), with the host's skew in it.

@@ -3,8 +3,7 @@
 use super::exit::{Exit, fault, print, print_json};
 use crate::base::SimDuration;
 use crate::scenario::parse_interval;
-use crate::serve::ask::{AskError, Asking, Reply, Request, ask, node_letter};
-use crate::serve::ask::{rcode_meaning, rcode_name};
+use crate::serve::ask::{AskError, Asking, Reply, Request, ask, node_letter, rcode_words};
 use crate::wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use crate::wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 use clap::builder::{OsStringValueParser, TypedValueParser};
@@ -59,6 +58,29 @@ pub(super) enum Format {
     Json,
 }
 
+impl Format {
+    /// Prints the lines, or the object.
+    pub(super) fn print(self, text: &str, object: &Value) -> Result<(), Exit> {
+        match self {
+            Format::Text => print(text),
+            Format::Json => print_json(object),
+        }
+    }
+}
+
+/// Says why a server gave nothing.
+pub(super) fn unanswered(error: AskError) -> Exit {
+    match error {
+        // A local address that is none of ours is a mistake in what was typed.
+        AskError::Local(why) => mistake!("{why}"),
+        AskError::NotThere(what) => {
+            eprintln!("{what}");
+            Exit::Failed
+        }
+        AskError::Failed(why) => fault(&why),
+    }
+}
+
 /// Reads a name as it was typed: a terminal may give bytes of the code page instead of UTF-8.
 pub(super) fn typed_name() -> impl TypedValueParser<Value = String> {
     OsStringValueParser::new().map(|typed| with_bytes_written(typed.as_encoded_bytes()))
@@ -91,10 +113,7 @@ impl Transport {
     /// Reads a name, and the scope that goes with it, in the code page wanted.
     pub(super) fn subject(&self, name: &str) -> Result<Subject, Exit> {
         self.code_page.make_current();
-        let mistake = |error: NameError| {
-            eprintln!("error: {error}");
-            Exit::Mistake
-        };
+        let mistake = |error: NameError| mistake!("{error}");
         let scope = self.scope.as_deref().map(ScopeId::written).transpose().map_err(mistake)?;
         Ok(Subject { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
     }
@@ -112,33 +131,20 @@ impl Transport {
             timeout: self.timeout,
             tries: self.tries,
         };
-        ask(&asking, request, &subject.name, &subject.scope).map_err(|error| match error {
-            // A local address that is none of ours is a mistake in what was typed.
-            AskError::Bind { .. } => {
-                eprintln!("error: {error}");
-                Exit::Mistake
-            }
-            error => fault(&error),
-        })
+        ask(&asking, request, &subject.name, &subject.scope).map_err(unanswered)
     }
 
     /// Prints the lines, or the object, and gives the exit code that the answer stands for.
-    pub(super) fn show(&self, positive: bool, text: &str, object: &Value) -> Exit {
-        let printed = match self.format {
-            Format::Text => print(text),
-            Format::Json => print_json(object),
-        };
-        match (printed, positive) {
-            (Err(exit), _) => exit,
-            (Ok(()), true) => Exit::Success,
-            (Ok(()), false) => Exit::Failed,
-        }
+    pub(super) fn show(&self, positive: bool, text: &str, object: &Value) -> Result<Exit, Exit> {
+        self.format.print(text, object)?;
+        Ok(if positive { Exit::Success } else { Exit::Failed })
     }
 }
 
 /// `ACT_ERR (6): another node owns the name`.
 pub(super) fn in_words(rcode: Rcode) -> String {
-    format!("{} ({}): {}", rcode_name(rcode), rcode.code(), rcode_meaning(rcode))
+    let (name, meaning) = rcode_words(rcode);
+    format!("{name} ({}): {meaning}", rcode.code())
 }
 
 /// ` after a wait of 9 s`, when the server asked to wait.
@@ -170,22 +176,20 @@ pub(super) fn addresses(reply: &Reply) -> Vec<String> {
 /// A reply as JSON, with `about` in front of what every reply has.
 pub(super) fn object(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
     let entry = |entry: &NbEntry| {
-        let mut object = json!({
-            "address": entry.address.to_string(),
-            "group": entry.flags.is_group(),
-        });
+        let mut object = json!({ "address": entry.address, "group": entry.flags.is_group() });
         if let Some(node) = said_node(entry.flags) {
             object["node_type"] = json!(node.to_string());
         }
         object
     };
+    let (rcode_name, meaning) = rcode_words(reply.rcode);
     json!({
         "name": name.to_string(),
         "server": server.to_string(),
         "answer": if reply.rcode == Rcode::Ok { "positive" } else { "negative" },
         "rcode": reply.rcode.code(),
-        "rcode_name": rcode_name(reply.rcode),
-        "meaning": rcode_meaning(reply.rcode),
+        "rcode_name": rcode_name,
+        "meaning": meaning,
         "ttl_s": reply.ttl,
         "addresses": reply.entries.iter().map(entry).collect::<Vec<_>>(),
         "wacks_s": reply.wacks,

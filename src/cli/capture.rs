@@ -1,9 +1,7 @@
 //! `--pcap`: every frame of a run into one capture, an interface for each subnet and link direction.
 
-use crate::net::{Capture, Frame, Place, Transport};
-use crate::report::pcapng::{
-    CaptureError, CaptureWriter, CapturedPacket, InterfaceId, TcpFlags, Transport as Above,
-};
+use crate::net::{Capture, Frame, Place};
+use crate::report::pcapng::{CaptureError, CaptureWriter, CapturedPacket, InterfaceId};
 use crate::report::{Folder, OutputError, PendingFile};
 use crate::scenario::Plan;
 use std::cell::RefCell;
@@ -28,9 +26,6 @@ struct State {
     next_id: u16,
     failed: Option<CaptureError>,
 }
-
-/// The half the network holds.
-struct Tap(Rc<RefCell<State>>);
 
 impl CaptureFile {
     /// Begins the capture in `folder`.
@@ -60,7 +55,7 @@ impl CaptureFile {
 
     /// The half to give to the network.
     pub(super) fn tap(&self) -> Box<dyn Capture> {
-        Box::new(Tap(self.state.clone()))
+        Box::new(CaptureFile { state: self.state.clone() })
     }
 
     /// Writes the file's end; it gets its name when it is committed.
@@ -78,40 +73,23 @@ impl CaptureFile {
     }
 }
 
-impl Capture for Tap {
+impl Capture for CaptureFile {
     fn frame(&mut self, frame: &Frame<'_>) {
-        let state = &mut *self.0.borrow_mut();
+        let state = &mut *self.state.borrow_mut();
         if state.failed.is_some() {
             return;
         }
-        let destination = frame.header.destination;
+        let Frame { header, payload, .. } = *frame;
         let (interface, broadcast) = match frame.place {
             Place::Subnet(subnet) => {
                 let (interface, broadcast) = state.subnets[subnet.0 as usize];
-                (interface, *destination.ip() == broadcast)
+                (interface, *header.destination.ip() == broadcast)
             }
             Place::Link { link, forward } => {
                 (state.links[link.0 as usize][usize::from(!forward)], false)
             }
         };
-        let transport = match frame.header.transport {
-            Transport::Udp => Above::Udp,
-            Transport::Tcp(segment) => Above::Tcp {
-                sequence: segment.sequence,
-                acknowledgment: segment.acknowledgement,
-                flags: TcpFlags(segment.flags),
-                window: segment.window,
-            },
-        };
-        let packet = CapturedPacket {
-            source: frame.header.source,
-            destination,
-            broadcast,
-            ttl: frame.header.ttl,
-            ip_id: state.next_id,
-            transport,
-            payload: frame.payload,
-        };
+        let packet = CapturedPacket { header, broadcast, ip_id: state.next_id, payload };
         state.next_id = state.next_id.wrapping_add(1);
         if let Some(writer) = &mut state.writer
             && let Err(error) = writer.frame(interface, frame.time, &packet)

@@ -36,21 +36,16 @@ pub(super) struct ChartArguments {
     format: Format,
 }
 
-pub(super) fn main(arguments: &ChartArguments) -> Exit {
-    execute(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn execute(arguments: &ChartArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
     let mut files = vec![Named::written("--out", &arguments.out)];
     files.extend(arguments.folders.iter().map(|folder| Named::read("the results in", folder)));
     distinct(&files)?;
     can_be_drawn(&arguments.measure)?;
     let mut sweeps = Vec::new();
     for folder in &arguments.folders {
-        let read = |file: &'static str| read_text(&folder.join(file));
+        let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
         let sweep = read_sweep(&read).map_err(|error| {
-            eprintln!("error: `{}` is no folder of a sweep or run: {error}", folder.display());
-            Exit::Mistake
+            mistake!("`{}` is no folder of a sweep or run: {error}", folder.display())
         })?;
         sweeps.push((name_of(folder), sweep));
     }
@@ -61,8 +56,7 @@ fn execute(arguments: &ChartArguments) -> Result<Exit, Exit> {
             Exit::NotDeterministic
         }
         _ => {
-            eprintln!("error: these folders do not belong together: {why}");
-            Exit::Mistake
+            mistake!("these folders do not belong together: {why}")
         }
     })?;
     let folder = Folder::open_finished(&arguments.out).map_err(|e| unwritten(&e))?;
@@ -144,8 +138,4 @@ fn completing(arguments: &ChartArguments, parts: &[Part<'_>], whole: &Sweep) -> 
 fn name_of(folder: &Path) -> String {
     let name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
     name.unwrap_or_else(|| folder.display().to_string())
-}
-
-fn read_text(path: &Path) -> Result<String, String> {
-    std::fs::read_to_string(path).map_err(|error| error.to_string())
 }

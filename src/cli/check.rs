@@ -1,7 +1,7 @@
 //! `winstorm check`: every mistake in the files, nothing run; with `--each-entry` whether the expectations
 //! could fail at all.
 
-use super::exit::{Exit, fault, print, tell};
+use super::exit::{Exit, fault, print, refused, tell};
 use crate::explore::{WithoutEach, threads, without_each_entry};
 use crate::measure::figures::so_many;
 use crate::scenario::{Plan, SMALL, closing_line, load_file};
@@ -22,7 +22,7 @@ pub(super) struct CheckArguments {
     each_entry: bool,
 }
 
-pub(super) fn main(arguments: &CheckArguments) -> Exit {
+pub(super) fn main(arguments: &CheckArguments) -> Result<Exit, Exit> {
     let (mut mistakes, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
     for file in &arguments.files {
@@ -47,9 +47,7 @@ pub(super) fn main(arguments: &CheckArguments) -> Exit {
                 .map(|(n, what)| so_many(n as u64, what))
                 .join(", ")
                     + &varies;
-                if let Err(exit) = print(&format!("ok  {}  ({counts})\n", file.display())) {
-                    return exit;
-                }
+                print(&format!("ok  {}  ({counts})\n", file.display()))?;
                 tell(&plan.notes);
             }
             Err(found) => {
@@ -60,10 +58,9 @@ pub(super) fn main(arguments: &CheckArguments) -> Exit {
         }
     }
     if mistakes > 0 {
-        eprintln!("{}", closing_line(mistakes, bad_files));
-        return Exit::Mistake;
+        return Err(refused(closing_line(mistakes, bad_files)));
     }
-    each_entry(&plans).unwrap_or_else(|exit| exit)
+    each_entry(&plans)
 }
 
 /// Tells of each scenario what its expectations miss.

@@ -4,29 +4,30 @@ use crate::base::{visible, visible_json};
 use crate::measure::sweep::Sweep;
 use crate::measure::{Note, Verdict};
 use crate::report::{OutputError, Style};
+use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-/// How the program ends.
+/// How the program ends, with the code that a shell or a scheduler sees: for a signal 128 and its number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Exit {
     /// Every expectation holds.
-    Success,
+    Success = 0,
     /// An expectation failed.
-    Failed,
+    Failed = 1,
     /// A mistake in usage or scenario.
-    Mistake,
+    Mistake = 2,
     /// The run was not deterministic.
-    NotDeterministic,
+    NotDeterministic = 3,
     /// A fault of the program or machine.
-    Fault,
+    Fault = 4,
     /// An expectation could not be judged, and none failed.
-    NotJudged,
+    NotJudged = 5,
     /// Ctrl-C, or SIGINT: what was done until then is kept.
-    Interrupted,
+    Interrupted = 130,
     /// SIGTERM: likewise.
-    Terminated,
+    Terminated = 143,
 }
 
 /// What each exit code means, for whoever asks the program.
@@ -36,26 +37,9 @@ Exit codes: 0 all expectations hold, 1 one failed, 2 a mistake in usage or scena
 5 an expectation could not be judged, or runs of a sweep are missing, and none failed, \
 130 and 143 interrupted.";
 
-impl Exit {
-    /// The code that a shell or a scheduler sees.
-    pub(super) fn code(self) -> u8 {
-        match self {
-            Exit::Success => 0,
-            Exit::Failed => 1,
-            Exit::Mistake => 2,
-            Exit::NotDeterministic => 3,
-            Exit::Fault => 4,
-            Exit::NotJudged => 5,
-            // 128 and the signal's number, as shells have it.
-            Exit::Interrupted => 130,
-            Exit::Terminated => 143,
-        }
-    }
-}
-
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> ExitCode {
-        ExitCode::from(exit.code())
+        ExitCode::from(exit as u8)
     }
 }
 
@@ -79,6 +63,12 @@ pub(super) fn say(text: &str) {
     let _ = std::io::stderr().lock().write_all(visible(text).as_bytes());
 }
 
+/// Says the mistakes for which nothing is done.
+pub(super) fn refused(mistakes: impl Display) -> Exit {
+    eprintln!("{mistakes}");
+    Exit::Mistake
+}
+
 /// Says what went wrong with machine or program.
 pub(super) fn fault(error: &dyn Display) -> Exit {
     eprintln!("error: {error}");
@@ -87,10 +77,7 @@ pub(super) fn fault(error: &dyn Display) -> Exit {
 
 /// Says why an output folder could not be used: a mistake if it is somebody else's.
 pub(super) fn unwritten(error: &OutputError) -> Exit {
-    match (fault(error), error.is_refusal()) {
-        (_, true) => Exit::Mistake,
-        (exit, false) => exit,
-    }
+    if error.is_refusal() { mistake!("{error}") } else { fault(error) }
 }
 
 /// How text on standard output may look: as wide as the terminal, and in colour only on one that knows
@@ -99,8 +86,8 @@ pub(super) fn style() -> Style {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     let plain = set("NO_COLOR").is_some() || set("TERM").is_some_and(|term| term == "dumb");
     let out = std::io::stdout();
-    let columns = terminal_size::terminal_size_of(&out).map(|(width, _)| width.0);
-    Style::for_terminal(out.is_terminal() && !plain, columns)
+    let columns = terminal_size::terminal_size_of(&out).map_or(u16::MAX, |(width, _)| width.0);
+    Style { colour: out.is_terminal() && !plain, width: Style::PLAIN.width.min(columns.into()) }
 }
 
 /// Tells what a scenario says without effect, or with another one than it seems: beside the results, since
@@ -127,4 +114,12 @@ pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         Err(error) => Err(fault(&format_args!("cannot write to standard output: {error}"))),
     }
+}
+
+/// A bar of so many steps on a terminal; nothing in a pipe, or without any step.
+pub(super) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
+    if !std::io::stderr().is_terminal() || steps == 0 {
+        return ProgressBar::hidden();
+    }
+    ProgressBar::new(steps).with_style(ProgressStyle::with_template(template).expect("a template"))
 }

@@ -1,6 +1,6 @@
 //! `winstorm explain`: the expanded plan, for a person.
 
-use super::exit::{Exit, print, tell};
+use super::exit::{Exit, print, refused, tell};
 use crate::scenario::{explain, load_file};
 use clap::Args;
 use std::path::PathBuf;
@@ -15,15 +15,8 @@ pub(super) struct ExplainArguments {
     set: Vec<String>,
 }
 
-pub(super) fn main(arguments: &ExplainArguments) -> Exit {
-    match load_file(&arguments.file, &arguments.set) {
-        Ok(plan) => {
-            tell(&plan.notes);
-            print(&explain(&plan)).err().unwrap_or(Exit::Success)
-        }
-        Err(mistakes) => {
-            eprintln!("{mistakes}");
-            Exit::Mistake
-        }
-    }
+pub(super) fn main(arguments: &ExplainArguments) -> Result<Exit, Exit> {
+    let plan = load_file(&arguments.file, &arguments.set).map_err(refused)?;
+    tell(&plan.notes);
+    print(&explain(&plan)).map(|()| Exit::Success)
 }

@@ -2,7 +2,7 @@
 //! did not write.
 
 use super::exit::Exit;
-use crate::serve::{StoreFile, journal_path, recording_begins};
+use crate::serve::{StoreFile, folder_of, journal_path, recording_begins};
 use crate::wins::{identify, is_database};
 use std::fs;
 use std::io::Read;
@@ -48,14 +48,9 @@ pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
         for (earlier, place) in files.iter().zip(&places).take(at) {
             let is_same = place.is_some() && *place == places[at];
             if is_same && (file.is_written || earlier.is_written) {
-                eprintln!(
-                    "error: {} {} and {} {} are the same file",
-                    earlier.what,
-                    earlier.path.display(),
-                    file.what,
-                    file.path.display()
-                );
-                return Err(Exit::Mistake);
+                let [one, other] =
+                    [earlier, file].map(|f| format!("{} {}", f.what, f.path.display()));
+                return Err(mistake!("{one} and {other} are the same file"));
             }
         }
     }
@@ -69,10 +64,9 @@ pub(super) fn apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
     let (out, file) = (out.display(), file.display());
-    eprintln!(
-        "error: --out {out} would replace {file}, which the scenario is read from: name another folder"
-    );
-    Err(Exit::Mistake)
+    Err(mistake!(
+        "--out {out} would replace {file}, which the scenario is read from: name another folder"
+    ))
 }
 
 /// Where a path leads. `None` for terminals, pipes and `/dev/null`, which may be used twice.
@@ -84,17 +78,11 @@ fn place(path: &Path) -> Option<Place> {
             return is_kept.then(|| Place::There(found.dev(), found.ino()));
         }
         let Ok(target) = fs::read_link(&path) else { break };
-        path = folder(&path).join(target);
+        path = folder_of(&path).join(target);
     }
-    let folder = fs::canonicalize(folder(&path)).unwrap_or_else(|_| folder(&path).to_path_buf());
+    let folder =
+        fs::canonicalize(folder_of(&path)).unwrap_or_else(|_| folder_of(&path).to_path_buf());
     Some(Place::New(folder.join(path.file_name()?)))
-}
-
-fn folder(path: &Path) -> &Path {
-    match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    }
 }
 
 /// Refuses a database to be made where a file is, or where the journal of another one was left behind.
@@ -107,8 +95,7 @@ pub(super) fn new_database(path: &Path) -> Result<(), Exit> {
     } else {
         return Ok(());
     };
-    eprintln!("error: {why}: give the name of a new file");
-    Err(Exit::Mistake)
+    Err(mistake!("{why}: give the name of a new file"))
 }
 
 /// Refuses a recording in the place of anything but an older one.
@@ -143,8 +130,7 @@ pub(super) fn replaced_backup(
         None => String::new(),
     };
     if !why.is_empty() {
-        eprintln!("error: --backup: {} {why}, and is not replaced", path.display());
-        return Err(Exit::Mistake);
+        return Err(mistake!("--backup: {} {why}, and is not replaced", path.display()));
     }
     // One that was cut off need not be whole.
     let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
@@ -164,6 +150,5 @@ fn replaced(
     if !is_file || (read().is_ok() && is_ours(&start)) {
         return Ok(());
     }
-    eprintln!("error: {option}: {} is no {what} of winstorm, and is not replaced", path.display());
-    Err(Exit::Mistake)
+    Err(mistake!("{option}: {} is no {what} of winstorm, and is not replaced", path.display()))
 }

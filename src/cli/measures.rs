@@ -39,7 +39,7 @@ struct Described {
     meaning: &'static str,
 }
 
-pub(super) fn main(arguments: &MeasuresArguments) -> Exit {
+pub(super) fn main(arguments: &MeasuresArguments) -> Result<Exit, Exit> {
     let chosen: Vec<&Definition> = match arguments.name.as_deref() {
         None => catalogue::all().collect(),
         Some(name) => chosen(name),
@@ -49,15 +49,14 @@ pub(super) fn main(arguments: &MeasuresArguments) -> Exit {
         let known: Vec<String> = catalogue::all().map(Definition::shown).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        eprintln!("error: nothing is measured as `{name}`{near}");
-        eprintln!("`winstorm measures` lists all");
-        return Exit::Mistake;
+        let help = "`winstorm measures` lists all";
+        return Err(mistake!("nothing is measured as `{name}`{near}\n{help}"));
     }
     let text = match arguments.format {
         Format::Text => chosen.into_iter().map(described).collect(),
         Format::Json => json(&chosen),
     };
-    print(&text).err().unwrap_or(Exit::Success)
+    print(&text).map(|()| Exit::Success)
 }
 
 /// Whether a run could measure what is to be drawn.
@@ -107,18 +106,8 @@ fn described(measure: &Definition) -> String {
         ("s", false) => "seconds".to_string(),
         (unit, _) => unit.to_string(),
     };
-    let mut out = format!("{}  {unit}{better}\n", measure.shown());
-    let mut line = String::new();
-    for word in measure.what.split(' ') {
-        if INDENT + line.chars().count() + 1 + word.chars().count() > WIDTH {
-            out += &format!("{:INDENT$}{line}\n", "");
-            line.clear();
-        }
-        let gap = if line.is_empty() { "" } else { " " };
-        line += gap;
-        line += word;
-    }
-    out + &format!("{:INDENT$}{line}\n", "")
+    let meaning = report::hanging(measure.what, INDENT, WIDTH);
+    format!("{}  {unit}{better}\n{:INDENT$}{meaning}\n", measure.shown(), "")
 }
 
 fn json(chosen: &[&Definition]) -> String {

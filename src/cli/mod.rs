@@ -11,6 +11,11 @@ macro_rules! eprint {
     ($($text:tt)*) => { $crate::cli::exit::say(&format!($($text)*)) };
 }
 
+/// Says what is wrong with what was asked for, and gives the exit for that.
+macro_rules! mistake {
+    ($($text:tt)*) => { $crate::cli::exit::refused(format_args!("error: {}", format_args!($($text)*))) };
+}
+
 mod asking;
 mod capture;
 mod chart;
@@ -116,5 +121,5 @@ pub fn main() -> ExitCode {
         Command::Replay(arguments) => replay::main(&arguments),
         Command::Schema => schema::main(),
     };
-    exit.into()
+    exit.unwrap_or_else(|early| early).into()
 }

@@ -1,14 +1,13 @@
 //! `winstorm pull`: a WINS server's owner-version map and records, read by replication.
 
-#![allow(clippy::disallowed_types)] // Records that are kept get the time of day.
-
-use super::asking::{Format, local_end, parse_from};
+use super::asking::{Format, local_end, parse_from, unanswered};
 use super::exit::{Exit, fault, print, print_json};
 use super::files::new_database;
-use crate::base::{Outbox, SimDuration, WallTime};
+use crate::base::{Outbox, SimDuration};
 use crate::scenario::parse_interval;
 use crate::serve::ask::node_letter;
-use crate::serve::partner::{PullError, Pulling, RECORDS_MAX, pull};
+use crate::serve::partner::{Pulling, RECORDS_MAX, pull};
+use crate::serve::time_of_day;
 use crate::wins::replication::from_wire;
 use crate::wins::{Owner, StoreOp, VersionId, WinsProfile, WinsStore, WinsVersion};
 use crate::wire::CodePage;
@@ -20,7 +19,6 @@ use std::fmt::Write;
 use std::fs::{self, OpenOptions};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Changes between two commits of the store.
 const COMMIT_EVERY: usize = 20_000;
@@ -61,7 +59,7 @@ pub(super) struct PullArguments {
     format: Format,
 }
 
-pub(super) fn main(arguments: &PullArguments) -> Exit {
+pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
     let pulling = Pulling {
         server: SocketAddrV4::new(arguments.server, arguments.port),
@@ -70,68 +68,37 @@ pub(super) fn main(arguments: &PullArguments) -> Exit {
         owner: arguments.owner,
         records_max: arguments.limit,
     };
-    let done = match &arguments.store {
+    match &arguments.store {
         Some(path) => keep(pulling, path, arguments.format),
         None => show(pulling, arguments.format),
-    };
-    done.unwrap_or_else(|exit| exit)
-}
-
-fn failed(error: PullError) -> Exit {
-    match error {
-        PullError::NoSuchOwner { .. } => {
-            eprintln!("{error}");
-            Exit::Failed
-        }
-        PullError::Bind { .. } => {
-            eprintln!("error: {error}");
-            Exit::Mistake
-        }
-        error => fault(&error),
     }
 }
 
 /// Prints map and records.
 fn show(pulling: Pulling, format: Format) -> Result<Exit, Exit> {
-    let mut all: Vec<(Ipv4Addr, Vec<ReplicaRecord>)> = Vec::new();
-    let mut sink = |owner, records| {
-        all.push((owner, records));
+    let mut all = Vec::new();
+    let mut sink = |owner, records: Vec<_>| {
+        all.extend(records.into_iter().map(|record| (owner, record)));
         Ok(())
     };
-    let map = pull(pulling, &mut sink).map_err(failed)?;
+    let map = pull(pulling, &mut sink).map_err(unanswered)?;
     match format {
         Format::Text => print(&tables(pulling.server, &map, &all))?,
         Format::Json => {
-            let records = all.iter().flat_map(|(owner, records)| {
-                records.iter().map(move |record| record_json(*owner, record))
-            });
-            let object = json!({
-                "server": pulling.server.to_string(),
-                "owners": map.iter().map(owner_json).collect::<Vec<_>>(),
-                "records": records.collect::<Vec<_>>(),
-            });
-            print_json(&object)?;
+            let records = all.iter().map(|(owner, record)| record_json(*owner, record));
+            print_json(&pulled_json(pulling.server, &map, records.collect()))?;
         }
     }
     Ok(Exit::Success)
 }
 
-fn tables(
-    server: SocketAddrV4,
-    map: &[OwnerRecord],
-    all: &[(Ipv4Addr, Vec<ReplicaRecord>)],
-) -> String {
+fn tables(server: SocketAddrV4, map: &[OwnerRecord], all: &[(Ipv4Addr, ReplicaRecord)]) -> String {
     let mut text = format!("owners at {server}: {}\n", map.len());
     for owner in map {
         let _ = writeln!(text, "  {:<15}  highest version {}", owner.owner, owner.version_max);
     }
-    let count: usize = all.iter().map(|(_, records)| records.len()).sum();
-    let _ = writeln!(text, "records: {count}");
-    for (owner, records) in all {
-        for record in records {
-            let _ = writeln!(text, "{}", line(*owner, record));
-        }
-    }
+    let _ = writeln!(text, "records: {}", all.len());
+    text.extend(all.iter().map(|(owner, record)| line(*owner, record) + "\n"));
     text
 }
 
@@ -189,12 +156,11 @@ fn state_word(state: ReplicaState) -> &'static str {
     }
 }
 
-fn owner_json(owner: &OwnerRecord) -> Value {
-    json!({
-        "owner": owner.owner.to_string(),
-        "version_max": owner.version_max,
-        "version_min": owner.version_min,
-    })
+fn pulled_json(server: SocketAddrV4, map: &[OwnerRecord], records: Value) -> Value {
+    let owners = map.iter().map(|OwnerRecord { owner, version_max, version_min, .. }| {
+        json!({ "owner": owner, "version_max": version_max, "version_min": version_min })
+    });
+    json!({ "server": server, "owners": owners.collect::<Value>(), "records": records })
 }
 
 fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
@@ -219,35 +185,18 @@ fn keep(pulling: Pulling, path: &Path, format: Format) -> Result<Exit, Exit> {
     let created = OpenOptions::new().read(true).write(true).create_new(true).open(path);
     let file = created.map_err(|error| match error.kind() {
         std::io::ErrorKind::AlreadyExists => {
-            eprintln!("error: {} exists already: give the name of a new file", path.display());
-            Exit::Mistake
+            mistake!("{} exists already: give the name of a new file", path.display())
         }
         _ => fault(&format_args!("cannot create {}: {error}", path.display())),
     })?;
     let kept = FileBackend::new(file)
         .map_err(|error| fault(&format_args!("cannot use {}: {error}", path.display())))
         .and_then(|backend| keep_in(pulling, backend, path));
-    let (map, count) = match kept {
-        Ok(kept) => kept,
-        Err(exit) => {
-            let _ = fs::remove_file(path);
-            return Err(exit);
-        }
-    };
-    match format {
-        Format::Text => {
-            print(&format!("{count} records of {} owners kept in {}\n", map.len(), path.display()))?
-        }
-        Format::Json => {
-            let object = json!({
-                "server": pulling.server.to_string(),
-                "owners": map.iter().map(owner_json).collect::<Vec<_>>(),
-                "records": count,
-                "store": path.display().to_string(),
-            });
-            print_json(&object)?;
-        }
-    }
+    let (map, count) = kept.inspect_err(|_| drop(fs::remove_file(path)))?;
+    let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
+    let mut object = pulled_json(pulling.server, &map, count.into());
+    object["store"] = json!(path.display().to_string());
+    format.print(&text, &object)?;
     Ok(Exit::Success)
 }
 
@@ -259,8 +208,7 @@ fn keep_in(
     let bad = |error: &dyn std::fmt::Display| format!("cannot write {}: {error}", path.display());
     let mut store = WinsStore::open(backend).map_err(|error| fault(&bad(&error)))?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
-    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let wall = WallTime(since_epoch.as_nanos() as u64);
+    let wall = time_of_day();
     let mut out = Outbox::default();
     let mut count = 0;
     let mut sink = |owner, records: Vec<ReplicaRecord>| {
@@ -276,7 +224,7 @@ fn keep_in(
         }
         Ok(())
     };
-    let map = pull(pulling, &mut sink).map_err(failed)?;
+    let map = pull(pulling, &mut sink).map_err(unanswered)?;
     for record in &map {
         let (owner, version) = (Owner(record.owner), VersionId(record.version_max));
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &out);

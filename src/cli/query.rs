@@ -22,11 +22,7 @@ pub(super) struct QueryArguments {
     transport: Transport,
 }
 
-pub(super) fn main(arguments: &QueryArguments) -> Exit {
-    query(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn query(arguments: &QueryArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &QueryArguments) -> Result<Exit, Exit> {
     let QueryArguments { name, server, transport } = arguments;
     let subject = transport.subject(name)?;
     let reply = transport.ask(*server, &Request::Query, &subject)?;
@@ -41,5 +37,5 @@ fn query(arguments: &QueryArguments) -> Result<Exit, Exit> {
         let node = said_node(entry.flags).map_or(String::new(), |node| format!(", {node} node"));
         let _ = writeln!(text, "{name}  {:<15}  {kind}{node}", entry.address);
     }
-    Ok(transport.show(positive, &text, &object(name, *server, &reply)))
+    transport.show(positive, &text, &object(name, *server, &reply))
 }

@@ -69,17 +69,7 @@ impl From<Node> for NodeType {
     }
 }
 
-/// A claim that was answered.
-struct Claim {
-    address: Ipv4Addr,
-    reply: Reply,
-}
-
-pub(super) fn main(arguments: &RegisterArguments) -> Exit {
-    register(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn register(arguments: &RegisterArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     let RegisterArguments { name, server, transport, .. } = arguments;
     let subject = transport.subject(name)?;
     let is_group = arguments.group || is_always_group(&subject.name);
@@ -94,7 +84,7 @@ fn register(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     for &address in &arguments.addresses {
         let request = Request::Register { address, flags, kind, ttl: TTL_S };
         match transport.ask(*server, &request, &subject) {
-            Ok(reply) => claims.push(Claim { address, reply }),
+            Ok(reply) => claims.push((address, reply)),
             Err(exit) => {
                 // What was answered before is not kept back.
                 failure = Some(exit);
@@ -104,14 +94,14 @@ fn register(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     }
     // A yes is not yet a record: the server drops addresses of a multihomed name where nobody answers it,
     // says yes before it looks when it is busy, and keeps no <1D> names.
-    let after = match claims.iter().any(|claim| claim.reply.rcode == Rcode::Ok) {
+    let after = match claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok) {
         true => transport.ask(*server, &Request::Query, &subject).map_err(|exit| {
             failure = failure.or(Some(exit));
         }),
         false => Err(()),
     };
     let (mut text, mut objects, mut positive) = (String::new(), Vec::new(), true);
-    for Claim { address, reply } in &claims {
+    for (address, reply) in &claims {
         let kept = after.as_ref().ok().filter(|_| reply.rcode == Rcode::Ok);
         let kept = kept.map(|after| holds(after, *address));
         let result = match (reply.rcode, kept) {
@@ -140,7 +130,7 @@ fn register(arguments: &RegisterArguments) -> Result<Exit, Exit> {
         objects.push(object);
     }
     let shown = transport.show(positive, &text, &json!({ "claims": objects }));
-    failure.map_or(Ok(shown), Err)
+    failure.map_or(shown, Err)
 }
 
 /// Whether a name is a group by itself: the suffixes of domain controllers and of elections, and the name of

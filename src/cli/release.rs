@@ -4,7 +4,7 @@ use super::asking::{
     NAME_HELP, Transport, addresses, in_words, is_unlisted, object, typed_name, waits,
 };
 use super::exit::Exit;
-use crate::serve::ask::{Reply, Request, rcode_name};
+use crate::serve::ask::{Reply, Request, rcode_words};
 use crate::wire::name_service::{NbFlags, NodeType, Rcode};
 use clap::Args;
 use serde_json::json;
@@ -34,11 +34,7 @@ pub(super) struct ReleaseArguments {
     transport: Transport,
 }
 
-pub(super) fn main(arguments: &ReleaseArguments) -> Exit {
-    release(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn release(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     let ReleaseArguments { name, server, transport, .. } = arguments;
     let subject = transport.subject(name)?;
     let name = &subject.name;
@@ -51,7 +47,7 @@ fn release(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
         };
         let mut object = object(name, *server, &before);
         object["released"] = json!(false);
-        return Ok(transport.show(false, &format!("{name}  nothing released: {why}\n"), &object));
+        return transport.show(false, &format!("{name}  nothing released: {why}\n"), &object);
     }
     let flags = NbFlags::new(is_group, NodeType::H);
     let request = Request::Release { address: arguments.address, flags };
@@ -64,7 +60,7 @@ fn release(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     object["released"] = json!(released);
     object["left"] = json!(addresses(&after));
     let text = format!("{name}  {result}{}\n", waits(&reply));
-    Ok(transport.show(released, &text, &object))
+    transport.show(released, &text, &object)
 }
 
 /// Whether the name was given up for `wanted`, and what to say. A yes alone says nothing: Microsoft's servers
@@ -82,7 +78,7 @@ fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (
     }
     let refusal = match answer.rcode {
         Rcode::Ok => String::new(),
-        rcode => format!(" ({} ({}))", rcode_name(rcode), rcode.code()),
+        rcode => format!(" ({} ({}))", rcode_words(rcode).0, rcode.code()),
     };
     let advice = match holds(after) && wanted == answer.local {
         true => "the server keeps it, as it keeps static mappings and its own names".to_string(),

@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database};
-use crate::serve::{Recording, ReplayError, ReplayVerdict, Replayed, replay};
+use crate::serve::{Recording, ReplayVerdict, Replayed, replay};
 use clap::Args;
 use std::fs::File;
 use std::io::{self, Write};
@@ -18,11 +18,7 @@ pub(super) struct ReplayArguments {
     store: Option<PathBuf>,
 }
 
-pub(super) fn main(arguments: &ReplayArguments) -> Exit {
-    execute(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn execute(arguments: &ReplayArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     if let Some(path) = &arguments.store {
         distinct(&[
             Named::read("the recording", &arguments.file),
@@ -31,12 +27,8 @@ fn execute(arguments: &ReplayArguments) -> Result<Exit, Exit> {
         new_database(path)?;
     }
     let replayed = Recording::read(&arguments.file)
-        .map_err(ReplayError::from)
         .and_then(replay)
-        .map_err(|error| {
-            eprintln!("error: {}: {error}", arguments.file.display());
-            Exit::Mistake
-        })?;
+        .map_err(|error| mistake!("{}: {error}", arguments.file.display()))?;
     if replayed.other_config {
         eprintln!("note: this program makes another configuration of the recorded settings");
     }

@@ -3,6 +3,6 @@
 use super::exit::{Exit, print};
 use crate::scenario::schema;
 
-pub(super) fn main() -> Exit {
-    print(&schema()).err().unwrap_or(Exit::Success)
+pub(super) fn main() -> Result<Exit, Exit> {
+    print(&schema()).map(|()| Exit::Success)
 }

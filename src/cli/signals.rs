@@ -25,7 +25,7 @@ impl Signals {
             (SIGTERM, &signals.terminated, Exit::Terminated),
         ] {
             // Without a handler a signal ends the program at once: worse, but no reason not to run.
-            let _ = register_conditional_shutdown(signal, exit.code().into(), flag.clone());
+            let _ = register_conditional_shutdown(signal, exit as i32, flag.clone());
             let _ = register(signal, flag.clone());
         }
         signals

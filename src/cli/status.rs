@@ -26,20 +26,16 @@ pub(super) struct StatusArguments {
     transport: Transport,
 }
 
-pub(super) fn main(arguments: &StatusArguments) -> Exit {
-    status(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn status(arguments: &StatusArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {
     let StatusArguments { machine, transport, name } = arguments;
     let subject = transport.subject(name)?;
     let reply = transport.ask(*machine, &Request::Status, &subject)?;
     let name = &subject.name;
     let Some(status) = &reply.status else {
         let text = format!("{machine}  {}\n", in_words(reply.rcode));
-        return Ok(transport.show(false, &text, &object(name, *machine, &reply)));
+        return transport.show(false, &text, &object(name, *machine, &reply));
     };
-    Ok(transport.show(true, &table(*machine, status), &as_json(name, *machine, &reply, status)))
+    transport.show(true, &table(*machine, status), &as_json(name, *machine, &reply, status))
 }
 
 fn table(machine: Ipv4Addr, status: &Status) -> String {
@@ -67,7 +63,6 @@ fn kind(entry: &NodeStatusName) -> &'static str {
 
 /// What nbtstat calls a name's status, and the flags beside it.
 fn words(flags: NameFlags) -> Vec<&'static str> {
-    let mut words = Vec::new();
     let all = [
         (flags.is_conflict(), "conflict"),
         (flags.is_deregistering(), "being released"),
@@ -75,8 +70,7 @@ fn words(flags: NameFlags) -> Vec<&'static str> {
         (!flags.is_active(), "not active"),
         (flags.is_permanent(), "permanent"),
     ];
-    words.extend(all.iter().filter(|(holds, _)| *holds).map(|(_, word)| *word));
-    words
+    all.iter().filter(|(holds, _)| *holds).map(|(_, word)| *word).collect()
 }
 
 fn mac(unit_id: &[u8; 6]) -> String {

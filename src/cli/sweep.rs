@@ -1,6 +1,8 @@
 //! `winstorm sweep`: every combination of what varies, times every seed.
 
-use super::exit::{Exit, fault, of_sweep, print_json, print_styled, style, tell, unwritten};
+use super::exit::{
+    Exit, fault, of_sweep, print_json, print_styled, progress_bar, refused, style, tell, unwritten,
+};
 use super::files::apart_from;
 use super::measures::{DRAWN, can_be_drawn};
 use super::run::{Format, sets_seed};
@@ -12,10 +14,9 @@ use crate::measure::sweep::Sweep;
 use crate::report::{self, Extras, Folder, OutputError, RowWriter, take_rows};
 use crate::scenario::load_sweep;
 use clap::Args;
-use indicatif::{ProgressBar, ProgressStyle};
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{IsTerminal, Write};
+use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -60,11 +61,7 @@ pub(super) struct SweepArguments {
     format: Format,
 }
 
-pub(super) fn main(arguments: &SweepArguments) -> Exit {
-    execute(arguments).unwrap_or_else(|exit| exit)
-}
-
-fn execute(arguments: &SweepArguments) -> Result<Exit, Exit> {
+pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
     let seeds = seeds(&arguments.seeds).map_err(|why| usage("--seeds", &arguments.seeds, &why))?;
     let shard = arguments.shard.as_deref();
     let shard = shard.map(|text| part(text).map_err(|why| usage("--shard", text, &why)));
@@ -77,11 +74,7 @@ fn execute(arguments: &SweepArguments) -> Result<Exit, Exit> {
     if jobs == 0 {
         return Err(usage("--jobs", "0", "somebody has to run them"));
     }
-    let plan =
-        load_sweep(&arguments.file, &arguments.set, &arguments.vary).map_err(|mistakes| {
-            eprintln!("{mistakes}");
-            Exit::Mistake
-        })?;
+    let plan = load_sweep(&arguments.file, &arguments.set, &arguments.vary).map_err(refused)?;
     tell(&plan.plan.notes);
     let count = (seeds.end() - seeds.start()).saturating_add(1);
     if count.saturating_mul(plan.combinations.len() as u64) > RUNS_MAX {
@@ -108,21 +101,23 @@ fn execute(arguments: &SweepArguments) -> Result<Exit, Exit> {
     let mut rows = Rows::go_on(&folder, &mut begun)?;
     #[expect(clippy::disallowed_types, reason = "how long it took here, shown and never used")]
     let started = std::time::Instant::now();
-    let bar = progress_bar(begun.planned(), begun.rows.len() as u64);
-    let mut failed = 0u64;
+    let bar = progress_bar(begun.planned(), "{wide_bar} {pos} of {len} runs, {msg}{eta} to go")
+        .with_position(begun.rows.len() as u64);
+    let (mut failed, mut kept) = (0u64, Ok(()));
     let swept = sweep(&plan, &options, begun, |sweep, faults| {
         bar.inc(1);
         failed += u64::from(sweep.rows.last().is_some_and(|row| !row.failures.is_empty()));
         if failed > 0 {
             bar.set_message(format!("{failed} failed, "));
         }
-        if !rows.write(sweep, faults) {
-            unwritable.store(true, Ordering::Relaxed);
+        if kept.is_ok() {
+            kept = rows.write(sweep, faults);
+            unwritable.store(kept.is_err(), Ordering::Relaxed);
         }
     });
     bar.finish_and_clear();
     let swept = swept.map_err(broken)?;
-    if let Some(error) = rows.failed.take() {
+    if let Err(error) = kept {
         eprintln!("what was written is kept: the same command goes on with it");
         return Err(fault(&error));
     }
@@ -146,10 +141,7 @@ fn execute(arguments: &SweepArguments) -> Result<Exit, Exit> {
 
 fn broken(error: SweepError) -> Exit {
     match error {
-        SweepError::Changed(mistakes) => {
-            eprintln!("{mistakes}");
-            Exit::Mistake
-        }
+        SweepError::Changed(mistakes) => refused(mistakes),
         SweepError::Build(why) => fault(&why),
     }
 }
@@ -159,7 +151,6 @@ struct Rows {
     path: PathBuf,
     file: File,
     writer: RowWriter,
-    failed: Option<OutputError>,
 }
 
 impl Rows {
@@ -182,24 +173,20 @@ impl Rows {
             eprintln!("goes on after {} of {planned}", sweep.rows.len());
         }
         let (path, file) = folder.create_rows().map_err(|e| fault(&e))?;
-        let mut rows = Rows { path, file, writer: RowWriter::default(), failed: None };
-        match rows.append(&head) {
-            true => Ok(rows),
-            false => Err(rows.failed.map_or(Exit::Fault, |error| fault(&error))),
-        }
+        let mut rows = Rows { path, file, writer: RowWriter::default() };
+        rows.append(&head).map(|()| rows).map_err(|e| fault(&e))
     }
 
-    /// Writes the latest row down; whether that worked.
-    fn write(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> bool {
+    /// Writes the latest row down.
+    fn write(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> Result<(), OutputError> {
         let line = self.writer.row(sweep, faults);
-        self.failed.is_none() && self.append(&line)
+        self.append(&line)
     }
 
-    fn append(&mut self, line: &str) -> bool {
-        if let Err(error) = self.file.write_all(line.as_bytes()) {
-            self.failed = Some(OutputError::other("write", &self.path, &error));
-        }
-        self.failed.is_none()
+    fn append(&mut self, line: &str) -> Result<(), OutputError> {
+        self.file
+            .write_all(line.as_bytes())
+            .map_err(|e| OutputError::other("write", &self.path, &e))
     }
 
     /// Removes the rows of a sweep whose tables are written.
@@ -257,8 +244,7 @@ fn tell_of_twins(sweep: &Sweep) {
 
 /// Says what is wrong with an option's value.
 pub(super) fn usage(option: &str, text: &str, why: &str) -> Exit {
-    eprintln!("error: {option} {text}: {why}");
-    Exit::Mistake
+    mistake!("{option} {text}: {why}")
 }
 
 fn seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
@@ -285,18 +271,6 @@ fn part(text: &str) -> Result<(u32, u32), String> {
         Some((Ok::<u32, _>(_), Ok::<u32, _>(n))) => Err(format!("the parts are 1/{n} to {n}/{n}")),
         _ => Err("write 2/5 for the second of five parts".to_string()),
     }
-}
-
-fn progress_bar(planned: u64, done: u64) -> ProgressBar {
-    if !std::io::stderr().is_terminal() {
-        return ProgressBar::hidden();
-    }
-    let bar = ProgressBar::new(planned).with_position(done);
-    let template = "{wide_bar} {pos} of {len} runs, {msg}{eta} to go";
-    if let Ok(style) = ProgressStyle::with_template(template) {
-        bar.set_style(style);
-    }
-    bar
 }
 
 #[cfg(test)]

@@ -70,10 +70,10 @@ impl TraceFile {
     ///
     /// # Errors
     /// A line could not be written, or the end of the file.
-    pub(super) fn finish(mut self) -> Result<PendingFile, OutputError> {
-        if let Some(error) = self.failed.take() {
-            return Err(self.file.error(error));
+    pub(super) fn finish(self) -> Result<PendingFile, OutputError> {
+        match self.failed {
+            Some(error) => Err(self.file.error(error)),
+            None => Ok(self.file),
         }
-        Ok(self.file)
     }
 }

@@ -22,6 +22,51 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
     lists.into_iter().flat_map(|(_, list)| list.iter().copied())
 }
 
+/// Where measures stand when settings are compared; lower numbers come earlier.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Rank {
+    /// What settings are chosen by.
+    First(u8),
+    /// Whatever has no other rank.
+    Middle,
+    /// Of use to who looks into a machine, not to who compares settings.
+    Detail(u8),
+}
+
+/// The ranks of those that belong to no protocol, by the beginning of their names.
+static RANKS: [(&str, Rank); 8] = [
+    ("loss.", Rank::First(10)),
+    ("fault.", Rank::First(20)),
+    ("lookup.", Rank::First(40)),
+    ("name.", Rank::First(50)),
+    ("replication.", Rank::First(60)),
+    ("databases.", Rank::First(70)),
+    ("events.", Rank::Detail(20)),
+    ("net.", Rank::Detail(40)),
+];
+
+/// The rank of the measure of this name.
+pub fn rank(name: &str) -> Rank {
+    let mut all = RANKS.iter().chain(protocols().flat_map(|protocol| protocol.watching.ranks));
+    all.find(|(start, _)| name.starts_with(start)).map_or(Rank::Middle, |(_, rank)| *rank)
+}
+
+/// Name, title and axis text of a chart. A name that ends in `-` is a beginning: the rest ends the title.
+pub type Caption = (&'static str, &'static str, &'static str);
+
+/// The charts that come before all others, in their order.
+pub static FIRST_CHARTS: [Caption; 3] = [
+    ("resolution", "Look-ups over time", "of look-ups"),
+    ("names-known", "Name records known", "records in the database"),
+    ("replication-lag", "Replication lag", "from a change to its replica"),
+];
+
+/// Those of all charts.
+pub fn captions() -> impl Iterator<Item = &'static Caption> {
+    let others = &[("resolve-time", "Time a look-up takes", "from question to answer")];
+    FIRST_CHARTS.iter().chain(others).chain(protocols().flat_map(|it| it.watching.charts))
+}
+
 /// Every entry that some machine here can write to its event log, by number. A few numbers mean two things.
 pub fn events() -> Vec<LogEntry> {
     let brought = protocols().flat_map(|protocol| (protocol.watching.events)());

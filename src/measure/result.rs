@@ -65,7 +65,7 @@ pub struct Note {
 }
 
 /// How an expectation, or a whole run, came out.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// It held.
@@ -103,7 +103,7 @@ impl Expected {
 }
 
 /// One expectation, judged.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExpectationResult {
     /// Its name in the scenario.
     pub name: String,
@@ -120,7 +120,8 @@ pub struct ExpectationResult {
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Measure {
     /// Dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
-    /// [`FaultSpan::slug`]).
+    /// [`FaultSpan::slug`]). In JSON it is the key that the rest stands under.
+    #[serde(skip)]
     pub name: String,
     /// `s`, `ms`, `1` (a count), `%`, `names`...
     pub unit: String,

@@ -21,7 +21,7 @@ static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
 static REGISTER: Once = Once::new();
 
 /// A colour as red, green, blue.
-pub(super) type Colour = (u8, u8, u8);
+pub(super) type Colour = RGBColor;
 
 /// Where a text's position lies along its line.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -130,24 +130,21 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
     for shape in shapes {
         let outcome = match shape {
             Shape::Rect { from, to, colour, alpha } => {
-                let style = RGBColor(colour.0, colour.1, colour.2).mix(*alpha).filled();
+                let style = colour.mix(*alpha).filled();
                 area.draw(&Rectangle::new([fine(*from), fine(*to)], style))
             }
             Shape::Dot { at, radius, colour, alpha } => {
-                let style = RGBColor(colour.0, colour.1, colour.2).mix(*alpha).filled();
+                let style = colour.mix(*alpha).filled();
                 let radius = (radius * f64::from(FINE)).round() as i32;
                 area.draw(&Circle::new(fine(*at), radius, style))
             }
             Shape::Line { points, width, colour } if whole_lines => {
                 let stroke = (width * f64::from(FINE)).round() as u32;
-                let style = RGBColor(colour.0, colour.1, colour.2).stroke_width(stroke);
-                area.draw(&PathElement::new(
-                    points.iter().map(|&p| fine(p)).collect::<Vec<_>>(),
-                    style,
-                ))
+                let points: Vec<_> = points.iter().map(|&p| fine(p)).collect();
+                area.draw(&PathElement::new(points, colour.stroke_width(stroke)))
             }
             Shape::Line { points, width, colour } => {
-                let style = RGBColor(colour.0, colour.1, colour.2).filled();
+                let style = colour.filled();
                 points.windows(2).try_for_each(|pair| {
                     area.draw(&Rectangle::new(thick(pair[0], pair[1], *width), style))
                 })
@@ -158,9 +155,8 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
                     Anchor::Middle => HPos::Center,
                     Anchor::End => HPos::Right,
                 };
-                let colour = RGBColor(colour.0, colour.1, colour.2);
                 let font = (FAMILY, size * LINE_HEIGHT * f64::from(FINE)).into_font();
-                let style = TextStyle::from(font).color(&colour).pos(Pos::new(h, VPos::Center));
+                let style = TextStyle::from(font).color(colour).pos(Pos::new(h, VPos::Center));
                 // A bitmap's text stands a little high, because its box includes the descenders.
                 let lower = if whole_lines { 0.0 } else { size * 0.1 };
                 area.draw(&Text::new(text.as_str(), fine((at.0, at.1 + lower)), style))

@@ -5,9 +5,9 @@
 //! decided in `draw`.
 
 use super::canvas::{png, svg};
-use super::draw;
-use super::format::words;
-use super::strips;
+use super::format::{capital, title_of, words};
+use super::{draw, strips};
+use crate::measure::catalogue::{FIRST_CHARTS, captions};
 use crate::measure::sampled::{close_up, telling};
 use crate::measure::{By, FaultSpan, RunResult};
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ const CHARTS_MAX: usize = 24;
 const NAME_MAX: usize = 80;
 
 /// A chart, ready to be drawn; the same chart gives the same bytes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Chart {
     /// What it is made of, as series and distributions call it.
     key: String,
@@ -44,13 +44,14 @@ pub struct Chart {
     pub(super) panels: Vec<Panel>,
 }
 
-#[derive(Copy, Clone, PartialEq, Debug)]
+#[derive(Copy, Clone, PartialEq, Debug, Default)]
 pub(super) enum Kind {
     /// Values over time, between two moments in seconds.
     Time { from: f64, until: f64 },
     /// Which part of the values is at most so large.
     Distribution,
     /// A strip for each line: its values as dots along the horizontal axis.
+    #[default]
     Strips,
     /// Several measures beside each other, each with a bar for each line.
     Panels,
@@ -97,40 +98,14 @@ impl Chart {
         let kind = Kind::Time { from: 0.0, until };
         let (title, what) = describe(chart, unit, kind);
         let named = if line.is_empty() { chart.to_string() } else { format!("{chart}-{line}") };
-        Chart {
-            key: chart.to_string(),
-            name: file_name(&named),
-            title: if line.is_empty() { title } else { format!("{title}: {line}") },
-            subtitle: String::new(),
-            kind,
-            lines: Vec::new(),
-            close: Vec::new(),
-            told_by: None,
-            unit: unit.to_string(),
-            what,
-            faults: Vec::new(),
-            steps: Vec::new(),
-            panels: Vec::new(),
-        }
+        let title = if line.is_empty() { title } else { format!("{title}: {line}") };
+        Chart { key: chart.into(), kind, ..Chart::strips(&named, title, what, unit) }
     }
 
     /// A chart of strips without any yet. `what` the values are stands at their axis.
     pub(super) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
-        Chart {
-            key: name.to_string(),
-            name: file_name(name),
-            title,
-            subtitle: String::new(),
-            kind: Kind::Strips,
-            lines: Vec::new(),
-            close: Vec::new(),
-            told_by: None,
-            unit: unit.to_string(),
-            what,
-            faults: Vec::new(),
-            steps: Vec::new(),
-            panels: Vec::new(),
-        }
+        let (key, name, unit) = (name.into(), file_name(name), unit.into());
+        Chart { key, name, title, what, unit, ..Chart::default() }
     }
 
     /// A chart of panels.
@@ -149,16 +124,19 @@ impl Chart {
 
     /// The chart as an SVG document, 1200 wide and 600 high or less.
     pub fn svg(&self) -> String {
-        svg(
-            &draw::shapes(self),
-            (SIZE.0, self.height()),
-            &format!("{}: {}", self.title, self.subtitle),
-        )
+        let title = format!("{}: {}", self.title, self.subtitle);
+        svg(&draw::shapes(self), (SIZE.0, self.height()), &title)
     }
 
     /// The chart as a PNG file of the same size.
     pub fn png(&self) -> Vec<u8> {
         png(&draw::shapes(self), (SIZE.0, self.height()))
+    }
+
+    /// Both as files of an output folder.
+    pub(super) fn files(&self) -> [(String, Vec<u8>); 2] {
+        let name = |ending| format!("charts/{}.{ending}", self.name);
+        [(name("svg"), self.svg().into_bytes()), (name("png"), self.png())]
     }
 
     /// The same chart drawn close to the fault that tells most, if it has one and that is worth it.
@@ -176,32 +154,14 @@ impl Chart {
     }
 }
 
-/// The charts of a run: look-ups, names known, replication lag, then all others in the order of the run.
+/// The charts of a run: those that the catalogue puts first, then all others in the order of the run.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
-    collect(&mut all, result, &subtitle(result));
-    told_apart(finish(all, result.sim_time.as_secs_f64()))
-}
-
-fn heading(result: &RunResult) -> &str {
-    if result.title.is_empty() { &result.scenario } else { &result.title }
-}
-
-fn subtitle(result: &RunResult) -> String {
-    let mut text = format!("{} · seed {}", heading(result), result.seed);
-    for set in &result.overrides {
-        text.push_str(" · ");
-        text.push_str(set);
-    }
-    text
-}
-
-fn collect(all: &mut Vec<Chart>, result: &RunResult, subtitle: &str) {
     let until = result.sim_time.as_secs_f64().max(1e-9);
     for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
         let kind = Kind::Time { from: 0.0, until };
         let line = Line::new(s.line.clone(), s.steps, s.points.clone());
-        place(all, (&s.chart, &s.unit, kind), result, subtitle).lines.push(line);
+        place(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
     }
     for h in &result.histograms {
         let mut values: Vec<f64> = h.values.iter().copied().filter(|v| v.is_finite()).collect();
@@ -211,8 +171,9 @@ fn collect(all: &mut Vec<Chart>, result: &RunResult, subtitle: &str) {
         values.sort_by(f64::total_cmp);
         let points = values.iter().enumerate().map(|(i, &v)| (v, (i + 1) as f64)).collect();
         let line = Line { count: h.count, ..Line::new(h.line.clone(), true, points) };
-        place(all, (&h.chart, &h.unit, Kind::Distribution), result, subtitle).lines.push(line);
+        place(&mut all, (&h.chart, &h.unit, Kind::Distribution), result).lines.push(line);
     }
+    told_apart(finish(all, result.sim_time.as_secs_f64()))
 }
 
 /// The chart that takes a line of this chart name, unit and kind, made if there is none yet.
@@ -220,14 +181,8 @@ fn place<'a>(
     all: &'a mut Vec<Chart>,
     (chart, unit, kind): (&str, &str, Kind),
     result: &RunResult,
-    subtitle: &str,
 ) -> &'a mut Chart {
-    let same_kind =
-        |c: &Chart| matches!(c.kind, Kind::Distribution) == matches!(kind, Kind::Distribution);
-    if let Some(i) = all.iter().position(|c| c.key == chart && c.unit == unit && same_kind(c)) {
-        if let (Kind::Time { until: old, .. }, Kind::Time { until, .. }) = (all[i].kind, kind) {
-            all[i].kind = Kind::Time { from: 0.0, until: old.max(until) };
-        }
+    if let Some(i) = all.iter().position(|c| c.key == chart && c.unit == unit && c.kind == kind) {
         return &mut all[i];
     }
     let mut own = file_name(chart);
@@ -238,68 +193,35 @@ fn place<'a>(
         own.push_str("-distribution");
     }
     let (title, what) = describe(chart, unit, kind);
-    all.push(Chart {
-        key: chart.to_string(),
-        name: own,
-        title,
-        subtitle: subtitle.to_string(),
-        kind,
-        lines: Vec::new(),
-        close: Vec::new(),
-        told_by: None,
-        unit: unit.to_string(),
-        what,
-        faults: if kind == Kind::Distribution { Vec::new() } else { result.faults.clone() },
-        steps: if kind == Kind::Distribution { Vec::new() } else { steps(result) },
-        panels: Vec::new(),
-    });
-    all.last_mut().expect("just pushed")
-}
-
-/// What operators and users did in a run.
-fn steps(result: &RunResult) -> Vec<(f64, String)> {
+    let run = format!("{} · seed {}", title_of(result), result.seed);
+    let subtitle = result.overrides.iter().fold(run, |text, set| text + " · " + set);
     let steps = result.notable.iter().filter(|moment| moment.by == By::Step);
-    steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect()
+    let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
+    let (faults, empty) = (result.faults.clone(), Chart::strips(chart, title, what, unit));
+    all.push(Chart { name: own, subtitle, kind, faults, steps, ..empty });
+    all.last_mut().expect("just pushed")
 }
 
 /// Title and axis text of a chart; unknown ones are called what they are named.
 fn describe(chart: &str, unit: &str, kind: Kind) -> (String, String) {
-    let (title, what) = match chart {
-        "resolution" => ("Look-ups over time", "of look-ups"),
-        "names-known" => ("Name records known", "records in the database"),
-        "replication-lag" => ("Replication lag", "from a change to its replica"),
-        "resolve-time" => ("Time a look-up takes", "from question to answer"),
-        "queue" => ("Queue length", "requests waiting"),
-        _ => match chart.strip_prefix("owners-") {
-            Some(name) => {
-                let title = format!("Which node owns the groups of {}", words(name));
-                return (title, "number of the node, 0 for none".to_string());
-            }
-            None => ("", ""),
-        },
-    };
-    if !title.is_empty() {
-        return (title.to_string(), what.to_string());
+    for &(name, title, what) in captions() {
+        if let Some(rest) =
+            chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
+        {
+            return (format!("{title}{}", words(rest)), what.into());
+        }
     }
     let words = words(chart);
-    let mut letters = words.chars();
-    let capital: String =
-        letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default();
-    let what = if unit == "1" || kind == Kind::Distribution { words } else { unit.to_string() };
-    (capital, what)
+    (capital(&words), if unit == "1" || kind == Kind::Distribution { words } else { unit.into() })
 }
 
 /// Orders the charts, adds those close to a fault, and keeps to the limit.
 pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
-    const ORDER: [&str; 3] = ["resolution", "names-known", "replication-lag"];
-    let rank = |c: &Chart| ORDER.iter().position(|o| *o == c.key).unwrap_or(ORDER.len());
+    let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.0 != c.key).count();
     all.sort_by_key(rank); // stable: others keep their order
     let mut out: Vec<Chart> = Vec::new();
     for chart in all {
-        let close = match chart.kind {
-            Kind::Distribution => None,
-            _ => chart.close_up(until),
-        };
+        let close = chart.close_up(until).filter(|_| chart.kind != Kind::Distribution);
         out.push(chart);
         out.extend(close);
     }

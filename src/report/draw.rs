@@ -9,28 +9,28 @@
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, Kind, Line, SIZE};
 use super::format::{so_many, value};
-use super::panels;
-use super::strips;
 use super::ticks::{self, Tick};
+use super::{panels, strips};
+use plotters::style::RGBColor;
 use std::collections::BTreeMap;
 
 pub(super) const PALETTE: [Colour; 7] = [
-    (0x00, 0x72, 0xB2),
-    (0xD5, 0x5E, 0x00),
-    (0x00, 0x9E, 0x73),
-    (0xCC, 0x79, 0xA7),
-    (0xE6, 0x9F, 0x00),
-    (0x56, 0xB4, 0xE9),
-    (0x33, 0x33, 0x33),
+    RGBColor(0x00, 0x72, 0xB2),
+    RGBColor(0xD5, 0x5E, 0x00),
+    RGBColor(0x00, 0x9E, 0x73),
+    RGBColor(0xCC, 0x79, 0xA7),
+    RGBColor(0xE6, 0x9F, 0x00),
+    RGBColor(0x56, 0xB4, 0xE9),
+    RGBColor(0x33, 0x33, 0x33),
 ];
-const PAPER: Colour = (0xFF, 0xFF, 0xFF);
-pub(super) const INK: Colour = (0x1C, 0x22, 0x2B);
-pub(super) const SOFT: Colour = (0x5A, 0x64, 0x72);
-pub(super) const GRID: Colour = (0xE3, 0xE6, 0xEA);
-pub(super) const AXIS: Colour = (0x9A, 0xA3, 0xAF);
-const OTHERS: Colour = (0xB4, 0xBA, 0xC2);
-const FAULT: Colour = (0xC0, 0x39, 0x2B);
-const STEP: Colour = (0x4A, 0x5A, 0x8C);
+const PAPER: Colour = RGBColor(0xFF, 0xFF, 0xFF);
+pub(super) const INK: Colour = RGBColor(0x1C, 0x22, 0x2B);
+pub(super) const SOFT: Colour = RGBColor(0x5A, 0x64, 0x72);
+pub(super) const GRID: Colour = RGBColor(0xE3, 0xE6, 0xEA);
+pub(super) const AXIS: Colour = RGBColor(0x9A, 0xA3, 0xAF);
+const OTHERS: Colour = RGBColor(0xB4, 0xBA, 0xC2);
+const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
+const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 
 /// The lines that get a colour and a place in the legend; further ones are drawn in grey behind them.
 pub(super) const LINES_MAX: usize = 14;
@@ -73,15 +73,11 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     let mut out =
         vec![Shape::Rect { from: (0.0, 0.0), to: (width, height), colour: PAPER, alpha: 1.0 }];
     let room = width - 2.0 * MARGIN;
-    text(&mut out, (MARGIN, 30.0), &shorten(&chart.title, 21.0, room), 21.0, Anchor::Start, INK);
-    text(
-        &mut out,
-        (MARGIN, 56.0),
-        &shorten(&chart.subtitle, TEXT, room),
-        TEXT,
-        Anchor::Start,
-        SOFT,
-    );
+    for (line, y, size, ink) in
+        [(&chart.title, 30.0, 21.0, INK), (&chart.subtitle, 56.0, TEXT, SOFT)]
+    {
+        text(&mut out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
+    }
     if chart.kind == Kind::Strips {
         strips::draw(&mut out, chart);
         return out;
@@ -126,6 +122,11 @@ pub(super) fn text(
     if !text.is_empty() {
         out.push(Shape::Text { at, text: text.to_string(), size, anchor, colour });
     }
+}
+
+/// A line along one axis.
+pub(super) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: f64, ink: Colour) {
+    out.push(Shape::Line { points: vec![a, b], width, colour: ink });
 }
 
 /// The text, or as much of it as fits with an ellipsis, free of control characters.
@@ -173,11 +174,7 @@ fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
             (x, y) = (MARGIN, y + ROW);
         }
         let thick = thickness(*index, count).max(2.0);
-        out.push(Shape::Line {
-            points: vec![(x, y), (x + 26.0, y)],
-            width: thick,
-            colour: colour(*index),
-        });
+        stroke(out, (x, y), (x + 26.0, y), thick, colour(*index));
         text(out, (x + 34.0, y), &name, TEXT, Anchor::Start, INK);
         x += wide;
     }
@@ -315,8 +312,7 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[Row], top: f64) {
         out.push(Shape::Rect { from: (from, plot.top), to, colour: FAULT, alpha: 0.13 });
     }
     for r in rows.iter().filter(|r| r.is_step) {
-        let points = vec![(r.from, plot.top), (r.from, plot.bottom)];
-        out.push(Shape::Line { points, width: 1.0, colour: STEP });
+        stroke(out, (r.from, plot.top), (r.from, plot.bottom), 1.0, STEP);
     }
     for r in rows.iter().filter(|r| r.row < ROWS_MAX) {
         let y = top + ROW / 2.0 + r.row as f64 * ROW;
@@ -325,16 +321,14 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[Row], top: f64) {
         out.push(Shape::Rect { from: (r.from, y - 4.0), to, colour, alpha: 0.75 });
         text(out, (r.label_at, y), &r.label, TEXT - 1.0, Anchor::Start, colour);
     }
-    let unnamed = |step: bool| {
+    let unnamed = |(step, what, how)| {
         let all = rows.iter().filter(move |r| r.is_step == step);
         let missing = all.clone().filter(|r| r.row >= ROWS_MAX).count();
-        (missing > 0).then(|| (missing, all.count() as u64))
+        let all = so_many(all.count() as u64, what);
+        (missing > 0).then(|| format!("{missing} of {all} {how} without a name"))
     };
-    let shaded = unnamed(false)
-        .map(|(n, of)| format!("{n} of {} shaded without a name", so_many(of, "fault")));
-    let marked = unnamed(true)
-        .map(|(n, of)| format!("{n} of {} marked without a name", so_many(of, "step")));
-    let note: Vec<String> = [shaded, marked].into_iter().flatten().collect();
+    let note = [(false, "fault", "shaded"), (true, "step", "marked")].map(unnamed);
+    let note: Vec<String> = note.into_iter().flatten().collect();
     let at = (MARGIN, f64::from(SIZE.1) - 16.0);
     text(out, at, &note.join(" · "), TEXT - 1.0, Anchor::Start, SOFT);
 }
@@ -343,19 +337,14 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     for (v, label) in y_ticks {
         let y = plot.y(*v);
         let colour = if *v == 0.0 { AXIS } else { GRID };
-        out.push(Shape::Line { points: vec![(plot.left, y), (plot.right, y)], width: 1.0, colour });
+        stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
         text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
     }
     let mut free_from = 0.0;
     for (v, label) in x_ticks {
         let x = plot.x(*v);
-        let points = vec![(x, plot.top), (x, plot.bottom)];
-        out.push(Shape::Line { points, width: 1.0, colour: GRID });
-        out.push(Shape::Line {
-            points: vec![(x, plot.bottom), (x, plot.bottom + 5.0)],
-            width: 1.0,
-            colour: AXIS,
-        });
+        stroke(out, (x, plot.top), (x, plot.bottom), 1.0, GRID);
+        stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
         let half = text_width(label, TEXT) / 2.0;
         let at = x.min(f64::from(SIZE.0) - 6.0 - half);
         if at - half >= free_from {
@@ -380,28 +369,14 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
 fn bands(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let Kind::Time { from, until } = chart.kind else { return };
     for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
-        let mut open: Option<(f64, f64, f64)> = None;
-        let ends = line.band.iter().skip(1).map(|b| b.0).chain([until]);
-        let mut shade = |(start, low, high): (f64, f64, f64), end: f64| {
+        let changes = || line.band.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)).map(|same| same[0]);
+        let ends = changes().skip(1).map(|b| b.0).chain([until]);
+        for ((start, low, high), end) in changes().zip(ends) {
             if low.is_finite() && end > from && start < until {
                 let (a, b) = (plot.x(start.max(from)), plot.x(end.min(until)));
-                let corners = ((a, plot.y(high) - 1.0), (b, plot.y(low) + 1.0));
-                let (from, to) = corners;
+                let (from, to) = ((a, plot.y(high) - 1.0), (b, plot.y(low) + 1.0));
                 out.push(Shape::Rect { from, to, colour: colour(index), alpha: 0.16 });
             }
-        };
-        let mut end = from;
-        for (&(at, low, high), next) in line.band.iter().zip(ends) {
-            let same = |o: &(f64, f64, f64)| (o.1, o.2) == (low, high);
-            if !open.as_ref().is_some_and(same)
-                && let Some(done) = open.replace((at, low, high))
-            {
-                shade(done, at);
-            }
-            end = next;
-        }
-        if let Some(done) = open {
-            shade(done, end);
         }
     }
 }

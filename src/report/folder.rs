@@ -51,10 +51,7 @@ impl Folder {
             unfinished: Vec::new(),
         };
         let list = std::fs::read_to_string(dir.join(LIST)).unwrap_or_default();
-        let known: Vec<&str> = match list.strip_prefix(HEAD) {
-            Some(names) => names.lines().filter(|name| !name.is_empty()).collect(),
-            None => Vec::new(),
-        };
+        let known: Vec<&str> = list.strip_prefix(HEAD).unwrap_or_default().lines().collect();
         folder.look_through("", &known)?;
         Ok(folder)
     }
@@ -65,13 +62,9 @@ impl Folder {
     /// As there; or an unfinished sweep is in the folder.
     pub fn open_finished(dir: &Path) -> Result<Folder, OutputError> {
         let folder = Folder::open(dir)?;
-        match folder.unfinished.is_empty() {
-            true => Ok(folder),
-            false => {
-                let rows = std::fs::read_to_string(&folder.unfinished[0]).unwrap_or_default();
-                Err(folder.refused(&unfinished(rows.lines().next().unwrap_or_default(), dir)))
-            }
-        }
+        let Some(rows) = folder.unfinished.first() else { return Ok(folder) };
+        let rows = std::fs::read_to_string(rows).unwrap_or_default();
+        Err(folder.refused(&unfinished(rows.lines().next().unwrap_or_default(), dir)))
     }
 
     /// Where it is, as it was named.
@@ -125,7 +118,7 @@ impl Folder {
 
     /// The error that says why this folder is not taken.
     pub fn refused(&self, why: &str) -> OutputError {
-        refusal(&self.dir, why)
+        failed("replace", &self.dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
     }
 
     /// Sorts what is in a folder inside: what is known, what killed programs left, what is not ours.
@@ -176,14 +169,6 @@ pub(super) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
     names.into_iter().fold(format!("{HEAD}\n"), |text, name| text + name + "\n")
-}
-
-fn refusal(dir: &Path, why: &str) -> OutputError {
-    OutputError {
-        action: "replace",
-        path: dir.to_path_buf(),
-        reason: io::Error::new(io::ErrorKind::DirectoryNotEmpty, why.to_string()),
-    }
 }
 
 fn is_rows(name: &str) -> bool {

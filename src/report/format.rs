@@ -1,8 +1,9 @@
 //! What reports write as people read it: clock times, dates, names, markup. Figures are written by
 //! [`crate::measure::figures`].
 
-use crate::measure::catalogue;
 pub(super) use crate::measure::figures::{duration, grouped, number, seconds_per, so_many, value};
+use crate::measure::{RunResult, catalogue};
+use std::collections::BTreeSet;
 
 /// Seconds since the start of the run as the clock shows them: `09:00:00`, `2d 09:00:00`, and with
 /// milliseconds only where there are any: `09:00:04.500`.
@@ -13,15 +14,9 @@ pub(super) fn clock(seconds: f64) -> String {
     let millis = (seconds.max(0.0) * 1000.0).round() as u64;
     let (total, millis) = (millis / 1000, millis % 1000);
     let (days, rest) = (total / 86_400, total % 86_400);
-    let mut out = String::new();
-    if days > 0 {
-        out.push_str(&format!("{days}d "));
-    }
-    out.push_str(&format!("{:02}:{:02}:{:02}", rest / 3600, rest / 60 % 60, rest % 60));
-    if millis > 0 {
-        out.push_str(&format!(".{millis:03}"));
-    }
-    out
+    let days = if days > 0 { format!("{days}d ") } else { String::new() };
+    let millis = if millis > 0 { format!(".{millis:03}") } else { String::new() };
+    format!("{days}{:02}:{:02}:{:02}{millis}", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
 /// The weekday and the date, so many days after 1 January 1970: `Monday, 1998-03-02`.
@@ -78,6 +73,29 @@ pub(super) fn escape(text: &str) -> String {
         }
     }
     out
+}
+
+/// The value that so many thousandths of ascending values do not exceed.
+pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
+    let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
+    values.get(place).copied().unwrap_or(f64::NAN)
+}
+
+/// The text with its first letter a capital.
+pub(super) fn capital(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+/// What a run is called: as its scenario says, else as its file.
+pub(super) fn title_of(result: &RunResult) -> &str {
+    if result.title.is_empty() { &result.scenario } else { &result.title }
+}
+
+/// The items without repetitions, each where it came first.
+pub(super) fn in_order_once<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    items.filter(|item| seen.insert(item.clone())).collect()
 }
 
 #[cfg(test)]

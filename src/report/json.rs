@@ -8,7 +8,7 @@
 use super::timeline::{Entry, entries};
 use crate::measure::{ExpectationResult, FaultSpan, Measure, Note, PacketsHit, RunResult, Verdict};
 use serde::Serialize;
-use serde::ser::{SerializeMap, Serializer};
+use serde::ser::Serializer;
 
 #[derive(Serialize)]
 struct Summary<'a> {
@@ -19,11 +19,11 @@ struct Summary<'a> {
     events: u64,
     sim_time_ns: u64,
     /// Only of an interrupted run.
-    #[serde(skip_serializing_if = "is_zero")]
-    missing_ns: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_ns: Option<u64>,
     wall_s: Option<f64>,
     expectations: &'a [ExpectationResult],
-    measures: Measures<'a>,
+    measures: InOrder<&'a Measure>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<Fault<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -42,55 +42,34 @@ struct Fault<'a> {
     packets: Option<PacketsHit>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands fields over like this")]
-fn is_zero(value: &u64) -> bool {
-    *value == 0
-}
+/// An object whose keys keep their order.
+pub(super) struct InOrder<T>(pub Vec<(String, T)>);
 
-struct Measures<'a>(&'a [Measure]);
-
-#[derive(Serialize)]
-struct Figures<'a> {
-    unit: &'a str,
-    n: u64,
-    min: f64,
-    p50: f64,
-    p90: f64,
-    p99: f64,
-    max: f64,
-}
-
-impl Serialize for Measures<'_> {
+impl<T: Serialize> Serialize for InOrder<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for m in self.0 {
-            let figures = Figures {
-                unit: &m.unit,
-                n: m.n,
-                min: m.min,
-                p50: m.p50,
-                p90: m.p90,
-                p99: m.p99,
-                max: m.max,
-            };
-            map.serialize_entry(&m.name, &figures)?;
-        }
-        map.end()
+        serializer.collect_map(self.0.iter().map(|(key, value)| (key, value)))
     }
+}
+
+/// In one line, without a line end.
+pub(super) fn compact(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("plain data with string keys")
+}
+
+/// Indented for people, ending in a line end.
+pub(super) fn indented(value: &impl Serialize) -> String {
+    serde_json::to_string_pretty(value).expect("plain data with string keys") + "\n"
 }
 
 /// The summary as one line of JSON without a line end; `wall_s` is how many seconds the run took, `null`
 /// when unknown.
 pub fn json(result: &RunResult, wall_s: Option<f64>) -> String {
-    serde_json::to_string(&summary(result, wall_s)).expect("plain data with string keys")
+    compact(&summary(result, wall_s))
 }
 
 /// The same, indented for people, ending in a line end: what `summary.json` holds.
 pub fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
-    let mut text = serde_json::to_string_pretty(&summary(result, wall_s))
-        .expect("plain data with string keys");
-    text.push('\n');
-    text
+    indented(&summary(result, wall_s))
 }
 
 fn fault(fault: &FaultSpan) -> Fault<'_> {
@@ -111,10 +90,10 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> Summary<'_> {
         verdict: result.verdict(),
         events: result.events,
         sim_time_ns: result.sim_time.nanos(),
-        missing_ns: result.missing.nanos(),
+        missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
         wall_s,
         expectations: &result.expectations,
-        measures: Measures(&result.measures),
+        measures: InOrder(result.measures.iter().map(|m| (m.name.clone(), m)).collect()),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         notes: &result.notes,

@@ -10,6 +10,7 @@ mod command;
 mod draw;
 mod folder;
 mod format;
+mod html;
 mod json;
 mod output;
 mod page;
@@ -30,7 +31,7 @@ pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, render_all, write_all};
 pub use page::page;
 pub use parquet::measures_parquet;
-pub use summary::{Extras, Style, text};
+pub use summary::{Extras, Style, hanging, text};
 pub use sweep::{
     ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, sweep_files,
     sweep_json, sweep_text, take_rows,

@@ -10,7 +10,7 @@
 
 use super::folder::{Folder, LIST, list, part_name};
 use super::sweep::run_files;
-use super::{charts, json_pretty, measures_parquet, page, timeline};
+use super::{Chart, charts, json_pretty, measures_parquet, page, timeline};
 use crate::measure::RunResult;
 use std::fmt;
 use std::fs::File;
@@ -45,11 +45,7 @@ impl OutputError {
 
     /// An error of a writer that has kinds of its own.
     pub fn other(action: &'static str, path: &Path, error: &dyn fmt::Display) -> OutputError {
-        OutputError {
-            action,
-            path: path.to_path_buf(),
-            reason: io::Error::other(error.to_string()),
-        }
+        failed(action, path)(io::Error::other(error.to_string()))
     }
 }
 
@@ -79,10 +75,7 @@ pub fn render_all(result: &RunResult, wall_s: Option<f64>) -> Vec<(String, Vec<u
         ("measures.parquet".to_string(), measures_parquet(std::slice::from_ref(result))),
     ];
     files.extend(run_files(result));
-    for chart in &charts {
-        files.push((format!("charts/{}.svg", chart.name()), chart.svg().into_bytes()));
-        files.push((format!("charts/{}.png", chart.name()), chart.png()));
-    }
+    files.extend(charts.iter().flat_map(Chart::files));
     files
 }
 

@@ -3,171 +3,72 @@
 
 use super::Chart;
 use super::command::again;
-use super::format::{called, date, duration, escape, grouped, so_many, value};
-use super::summary::{fault_time, missing, verdict_word};
+use super::format::{called, clock, date, duration, escape, grouped, so_many, title_of, value};
+use super::html::{Html, td};
+use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::{self, fault_figures};
-use crate::measure::{Measure, RunResult, Verdict};
-use std::fmt::Write;
+use crate::measure::{Measure, RunResult};
 
 /// More rows of the timeline than this are in `timeline.txt`.
 const ENTRIES_MAX: usize = 500;
 
-const CSS: &str = "
-:root{color-scheme:light dark;--ink:#1c222b;--soft:#5a6472;--paper:#fff;--line:#e3e6ea;--card:#f6f7f9;
---good:#0b6b4f;--bad:#b02a1c;--open:#8a5a00}
-@media(prefers-color-scheme:dark){:root{--ink:#e6e9ee;--soft:#9aa3af;--paper:#14181e;--line:#2b323c;
---card:#1b2129;--good:#4fd1a5;--bad:#ff8a7a;--open:#f0b95a}.chart svg{filter:invert(.92) hue-rotate(180deg)}}
-*{box-sizing:border-box}
-body{margin:0 auto;padding:2rem 1.25rem 4rem;max-width:1100px;background:var(--paper);color:var(--ink);
-font:16px/1.5 system-ui,sans-serif}
-h1{font-size:1.6rem;line-height:1.25;margin:0 0 .25rem}h2{font-size:1.15rem;margin:2.25rem 0 .5rem}
-.soft{color:var(--soft)}.pass{color:var(--good)}.fail{color:var(--bad)}.not-judged,.open{color:var(--open)}
-.verdict{font-weight:700;letter-spacing:.03em}
-.wide{overflow-x:auto}table{border-collapse:collapse;width:100%;font-size:.94rem}
-th,td{text-align:left;vertical-align:top;padding:.35rem .9rem .35rem 0;border-bottom:1px solid var(--line)}
-th{color:var(--soft);font-weight:500}td.n,th.n{text-align:right;white-space:nowrap;
-font-variant-numeric:tabular-nums}td.t{white-space:nowrap;font-variant-numeric:tabular-nums}
-.chart{margin:1rem 0;border:1px solid var(--line);border-radius:6px;overflow:hidden;background:var(--paper)}
-.chart svg{display:block;width:100%;height:auto}
-pre{background:var(--card);padding:.75rem 1rem;border-radius:6px;overflow-x:auto}
-";
-
 /// The page. `charts` are drawn into it.
 pub fn page(result: &RunResult, charts: &[Chart]) -> String {
-    let mut out = String::new();
-    let title = if result.title.is_empty() { &result.scenario } else { &result.title };
-    let title = escape(title);
-    open(&mut out, verdict_word(result.verdict()), &title);
-    head(&mut out, result, &title);
-    if let Some(missing) = missing(result) {
-        let _ = writeln!(out, "<p class=\"not-judged\">{}</p>", escape(&missing));
-    }
-    expectations(&mut out, result);
-    faults(&mut out, result);
-    if !charts.is_empty() {
-        out.push_str("<h2>Charts</h2>\n");
-    }
-    for chart in charts {
-        let _ = write!(out, "<figure class=\"chart\">\n{}</figure>\n", chart.svg());
-    }
-    measures(&mut out, result);
-    story(&mut out, result);
-    let _ = write!(
-        out,
-        "<h2>Run it again</h2>\n<p>The same scenario, overrides and seed give the same history on any \
-         machine: the digest must read <code>{:016x}</code>.</p>\n<pre>{}</pre>\n</body>\n</html>\n",
-        result.digest,
-        escape(&again(result))
-    );
-    out
-}
-
-/// The page up to its first heading. `title` is escaped already.
-pub(super) fn open(out: &mut String, verdict: &str, title: &str) {
-    let _ = write!(
-        out,
-        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <title>{verdict} {title}</title>\n<style>{CSS}</style>\n</head>\n<body>\n"
-    );
-}
-
-pub(super) fn class(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail => "fail",
-        Verdict::NotJudged => "not-judged",
-    }
-}
-
-fn head(out: &mut String, result: &RunResult, title: &str) {
-    let verdict = result.verdict();
-    let _ = write!(
-        out,
-        "<h1><span class=\"verdict {}\">{}</span> {title}</h1>\n<p class=\"soft\">{} · seed {} · {} simulated{} \
-         · {} · digest {:016x}</p>\n",
-        class(verdict),
-        verdict_word(verdict),
-        escape(&result.scenario),
-        result.seed,
-        duration(result.sim_time.as_secs_f64()),
-        begins(result),
-        so_many(result.events, "event"),
-        result.digest
-    );
-}
-
-/// The calendar day on which the run begins.
-fn begins(result: &RunResult) -> String {
-    match result.epoch_unix_s {
+    let RunResult { scenario, seed, digest, .. } = result;
+    let begins = match result.epoch_unix_s {
         0 => String::new(),
         epoch => format!(" from {}", date(epoch / 86_400)),
-    }
+    };
+    let (time, events) = (duration(result.sim_time.as_secs_f64()), so_many(result.events, "event"));
+    let facts = format!(
+        "{scenario} · seed {seed} · {time} simulated{begins} · {events} · digest {digest:016x}"
+    );
+    let mut page = Html::begin(result.verdict(), title_of(result), &facts, missing(result));
+    expectations(&mut page, result);
+    faults(&mut page, result);
+    page.charts(charts);
+    measures(&mut page, result);
+    story(&mut page, result);
+    page.heading("Run it again");
+    page.markup(&format!(
+        "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
+         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&again(result))));
+    page.end()
 }
 
-fn expectations(out: &mut String, result: &RunResult) {
-    out.push_str("<h2>Expectations</h2>\n");
+fn expectations(page: &mut Html, result: &RunResult) {
+    page.heading("Expectations");
     if result.expectations.is_empty() {
-        out.push_str("<p>None in this scenario: the verdict says only that it ran.</p>\n");
-        return;
+        return page.paragraph("", "None in this scenario: the verdict says only that it ran.");
     }
-    out.push_str("<div class=\"wide\"><table>\n");
-    for e in &result.expectations {
-        let _ = writeln!(
-            out,
-            "<tr><td class=\"t verdict {}\">{}</td><td>{}</td><td>{}</td></tr>",
-            class(e.verdict),
-            verdict_word(e.verdict),
-            escape(&e.title()),
-            escape(&e.detail)
-        );
-    }
-    out.push_str("</table></div>\n");
+    let rows = result.expectations.iter().map(|e| {
+        let class = format!("t verdict {}", verdict_key(e.verdict));
+        [td(&class, verdict_word(e.verdict)), td("", e.title()), td("", &e.detail)]
+    });
+    page.table(&[], rows);
 }
 
-fn faults(out: &mut String, result: &RunResult) {
+fn faults(page: &mut Html, result: &RunResult) {
     if result.faults.is_empty() {
         return;
     }
-    out.push_str("<h2>Faults</h2>\n<div class=\"wide\"><table>\n");
-    for (i, fault) in result.faults.iter().take(ENTRIES_MAX).enumerate() {
-        let time = fault_time(fault, result);
-        let figures = fault_figures(result, i);
-        let _ = writeln!(
-            out,
-            "<tr><td class=\"t\">{time}</td><td>{}</td><td>{}</td></tr>",
-            escape(&fault.title()),
-            escape(&figures.join(" · "))
-        );
-    }
-    out.push_str("</table></div>\n");
-    left_out(out, result.faults.len());
+    page.heading("Faults");
+    let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
+        let figures = fault_figures(result, i).join(" · ");
+        [td("t", fault_time(fault, result)), td("", fault.title()), td("", figures)]
+    });
+    page.table(&[], rows);
+    page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
 }
 
-fn left_out(out: &mut String, entries: usize) {
-    if entries > ENTRIES_MAX {
-        let more = grouped((entries - ENTRIES_MAX) as u64);
-        let _ = writeln!(out, "<p class=\"soft\">and {more} more in timeline.txt</p>");
-    }
-}
-
-fn measures(out: &mut String, result: &RunResult) {
+fn measures(page: &mut Html, result: &RunResult) {
     if result.measures.is_empty() {
         return;
     }
-    out.push_str(
-        "<h2>Measures</h2>\n<div class=\"wide\"><table>\n<tr><th>measure</th><th class=\"n\">values</th>\
-         <th class=\"n\">min</th><th class=\"n\">median</th><th class=\"n\">p90</th><th class=\"n\">p99</th>\
-         <th class=\"n\">max</th></tr>\n",
-    );
-    for m in &result.measures {
-        let _ = write!(out, "<tr><td>{}</td>", escape(&called(&m.name)));
-        for cell in cells(m) {
-            let _ = write!(out, "<td class=\"n\">{}</td>", escape(&cell));
-        }
-        out.push_str("</tr>\n");
-    }
-    out.push_str("</table></div>\n");
+    page.heading("Measures");
+    let row = |m: &Measure| [td("", called(&m.name)), cells(m).map(|cell| td("n", cell)).concat()];
+    let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
+    page.table(&head, result.measures.iter().map(row));
 }
 
 fn cells(m: &Measure) -> [String; 6] {
@@ -180,30 +81,21 @@ fn cells(m: &Measure) -> [String; 6] {
     [grouped(m.n), min, p50, p90, p99, figure(m.max)]
 }
 
-fn story(out: &mut String, result: &RunResult) {
+fn story(page: &mut Html, result: &RunResult) {
     let entries = timeline::entries(result);
     if entries.is_empty() {
         return;
     }
-    out.push_str("<h2>What happened</h2>\n<div class=\"wide\"><table>\n");
-    for e in entries.iter().take(ENTRIES_MAX) {
+    page.heading("What happened");
+    let rows = entries.iter().take(ENTRIES_MAX).map(|e| {
         let class = match (e.fault, e.step) {
-            (true, _) => " class=\"fail\"",
-            (_, true) => " class=\"open\"",
+            (true, _) => "fail",
+            (_, true) => "open",
             _ => "",
         };
-        let _ = writeln!(
-            out,
-            "<tr><td class=\"t\">{}</td><td{class}>{}</td><td>{}</td></tr>",
-            super::format::clock(e.at),
-            escape(&e.who),
-            escape(&e.what)
-        );
-    }
-    out.push_str("</table></div>\n");
-    left_out(out, entries.len());
-    if result.notable_left_out > 0 {
-        let more = grouped(result.notable_left_out);
-        let _ = writeln!(out, "<p class=\"soft\">and {more} more moments, which --trace has</p>");
-    }
+        [td("t", clock(e.at)), td(class, &e.who), td("", &e.what)]
+    });
+    page.table(&[], rows);
+    page.more(entries.len(), ENTRIES_MAX, "in timeline.txt");
+    page.more(result.notable_left_out as usize, 0, "moments, which --trace has");
 }

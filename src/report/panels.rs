@@ -5,7 +5,7 @@
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, Panel, SIZE};
-use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, text};
+use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
 use super::format::value;
 use super::ticks;
 
@@ -56,7 +56,7 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
     let y = |v: f64| bottom - (v / top_value).clamp(0.0, 1.0) * (bottom - TOP);
     for (mark, label) in &marks {
         let at = y(*mark);
-        out.push(Shape::Line { points: vec![(plot, at), (right, at)], width: 1.0, colour: GRID });
+        stroke(out, (plot, at), (right, at), 1.0, GRID);
         text(out, (plot - 8.0, at), label, TEXT, Anchor::End, SOFT);
     }
     let lines = &panel.lines[..panel.lines.len().min(BARS_MAX)];
@@ -73,8 +73,7 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
         let Some(&median) = sorted.get((sorted.len().max(1) - 1) / 2) else { continue };
         let corner = (to, bottom);
         out.push(Shape::Rect { from: (from, y(median)), to: corner, colour: ink, alpha: 0.55 });
-        let edge = vec![(from, y(median)), (to, y(median))];
-        out.push(Shape::Line { points: edge, width: 3.0, colour: ink });
+        stroke(out, (from, y(median)), (to, y(median)), 3.0, ink);
         let step = all.len().div_ceil(DOTS_MAX).max(1);
         let shown: Vec<f64> = all.into_iter().step_by(step).collect();
         for (i, v) in shown.iter().enumerate() {
@@ -84,11 +83,7 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
         let figure = shorten(&value(median, &panel.unit), TEXT, slot - 2.0);
         text(out, (middle, bottom + 42.0), &figure, TEXT, Anchor::Middle, SOFT);
     }
-    out.push(Shape::Line {
-        points: vec![(plot, bottom), (right, bottom)],
-        width: 1.0,
-        colour: AXIS,
-    });
+    stroke(out, (plot, bottom), (right, bottom), 1.0, AXIS);
 }
 
 #[cfg(test)]

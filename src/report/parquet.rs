@@ -9,8 +9,7 @@ use super::sweep::{measure_cells, measure_columns, singles, verdict_of};
 use crate::measure::sweep::{Row, Sweep};
 use crate::measure::{Measure, RunResult};
 use parquet::basic::{Compression, Encoding, LogicalType, Repetition, Type as PhysicalType};
-use parquet::column::writer::ColumnWriter;
-use parquet::data_type::ByteArray;
+use parquet::data_type::{ByteArray, ByteArrayType, DoubleType, Int64Type};
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
@@ -33,7 +32,9 @@ const SCHEMA: &str = "message measures {
 
 /// The table as the bytes of a Parquet file.
 pub fn measures_parquet(runs: &[RunResult]) -> Vec<u8> {
-    write(runs).expect("writing to memory, with columns that match the schema")
+    let schema = Arc::new(parse_message_type(SCHEMA).expect("a schema"));
+    write_columns(schema, columns(runs))
+        .expect("writing to memory, with columns that match the schema")
 }
 
 enum Column {
@@ -69,11 +70,6 @@ fn columns(runs: &[RunResult]) -> Vec<Column> {
         float(&|m| m.p99),
         float(&|m| m.max),
     ]
-}
-
-fn write(runs: &[RunResult]) -> parquet::errors::Result<Vec<u8>> {
-    let schema = Arc::new(parse_message_type(SCHEMA)?);
-    write_columns(schema, columns(runs))
 }
 
 /// The runs of a sweep, one row each, with the columns of `runs.csv` but for what failed in words: a figure
@@ -142,24 +138,14 @@ fn write_columns(schema: Arc<Type>, columns: Vec<Column>) -> parquet::errors::Re
         .build();
     let mut file = SerializedFileWriter::new(Vec::new(), schema, Arc::new(properties))?;
     let mut group = file.next_row_group()?;
-    let mut columns = columns.into_iter();
-    while let Some(mut writer) = group.next_column()? {
-        let values = columns.next().expect("as many columns as the schema has");
-        match (writer.untyped(), &values) {
-            (ColumnWriter::ByteArrayColumnWriter(w), Column::Text(v)) => {
-                w.write_batch(v, None, None)?
-            }
-            (ColumnWriter::Int64ColumnWriter(w), Column::Integer(v)) => {
-                w.write_batch(v, None, None)?
-            }
-            (ColumnWriter::DoubleColumnWriter(w), Column::Float(v)) => {
-                w.write_batch(v, None, None)?
-            }
-            (ColumnWriter::DoubleColumnWriter(w), Column::Perhaps(v, levels)) => {
-                w.write_batch(v, Some(levels), None)?
-            }
-            _ => unreachable!("a column of another type than the schema's"),
-        };
+    for column in &columns {
+        let mut writer = group.next_column()?.expect("as many columns as the schema has");
+        match column {
+            Column::Text(v) => writer.typed::<ByteArrayType>().write_batch(v, None, None),
+            Column::Integer(v) => writer.typed::<Int64Type>().write_batch(v, None, None),
+            Column::Float(v) => writer.typed::<DoubleType>().write_batch(v, None, None),
+            Column::Perhaps(v, has) => writer.typed::<DoubleType>().write_batch(v, Some(has), None),
+        }?;
         writer.close()?;
     }
     group.close()?;

@@ -6,16 +6,16 @@
 //! on nothing but the packets: equal runs give equal files on every machine.
 
 use crate::base::SimTime;
+use crate::net::{PacketHeader, TcpSegment, Transport};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::{
     InterfaceDescriptionBlock, InterfaceDescriptionOption,
 };
-use pcap_file::pcapng::{Block, PcapNgBlock};
 use pcap_file::{DataLink, Endianness, PcapError};
 use std::borrow::Cow;
 use std::io::{self, Write};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 use thiserror::Error;
 
@@ -49,43 +49,15 @@ pub struct InterfaceId(u32);
 /// A packet as it passed a subnet or link.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CapturedPacket<'a> {
-    /// Sender.
-    pub source: SocketAddrV4,
-    /// Receiver.
-    pub destination: SocketAddrV4,
+    /// From where to where, over UDP or TCP. A segment over [`SEGMENT_LEN_MAX`] becomes several at one time.
+    pub header: PacketHeader,
     /// Whether every host of the subnet gets it; 255.255.255.255 always is such a broadcast.
     pub broadcast: bool,
-    /// Hops left.
-    pub ttl: u8,
     /// Identification of the IPv4 header.
     pub ip_id: u16,
-    /// UDP or TCP.
-    pub transport: Transport,
     /// What it carries.
     pub payload: &'a [u8],
 }
-
-/// What stands between IPv4 and the payload.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Transport {
-    /// A datagram.
-    Udp,
-    /// A segment. A payload over [`SEGMENT_LEN_MAX`] becomes several, all at the same time.
-    Tcp {
-        /// Sequence number of the first byte.
-        sequence: u32,
-        /// The next byte expected from the other side.
-        acknowledgment: u32,
-        /// Flags.
-        flags: TcpFlags,
-        /// Receive window.
-        window: u16,
-    },
-}
-
-/// Flags of a TCP segment.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct TcpFlags(pub u8);
 
 /// Why a packet was not written.
 #[derive(Debug, Error)]
@@ -104,28 +76,6 @@ pub enum CaptureError {
     UnknownInterface(u32),
 }
 
-impl TcpFlags {
-    /// No more data.
-    pub const FIN: TcpFlags = TcpFlags(0x01);
-    /// Opens a connection.
-    pub const SYN: TcpFlags = TcpFlags(0x02);
-    /// Refuses or aborts it.
-    pub const RST: TcpFlags = TcpFlags(0x04);
-    /// Hand the data over now.
-    pub const PSH: TcpFlags = TcpFlags(0x08);
-    /// The acknowledgment counts.
-    pub const ACK: TcpFlags = TcpFlags(0x10);
-
-    /// Both sets of flags.
-    pub const fn and(self, other: TcpFlags) -> TcpFlags {
-        TcpFlags(self.0 | other.0)
-    }
-
-    const fn without(self, other: TcpFlags) -> TcpFlags {
-        TcpFlags(self.0 & !other.0)
-    }
-}
-
 impl<W: Write> CaptureWriter<W> {
     /// Begins a capture of a run that starts at this calendar time, in seconds since 1970.
     pub fn new(out: W, epoch_unix_s: u64) -> Result<CaptureWriter<W>, CaptureError> {
@@ -140,7 +90,7 @@ impl<W: Write> CaptureWriter<W> {
             InterfaceDescriptionOption::IfTsResol(9),
         ];
         let block = InterfaceDescriptionBlock { linktype: DataLink::ETHERNET, snaplen: 0, options };
-        self.write_block(&block.into_block())?;
+        self.writer.write_pcapng_block(block).map_err(write_error)?;
         let id = InterfaceId(self.interfaces);
         self.interfaces += 1;
         Ok(id)
@@ -156,18 +106,24 @@ impl<W: Write> CaptureWriter<W> {
         if interface.0 >= self.interfaces {
             return Err(CaptureError::UnknownInterface(interface.0));
         }
-        match packet.transport {
-            Transport::Udp => {
-                let len = packet.payload.len();
-                if len > DATAGRAM_LEN_MAX {
-                    return Err(CaptureError::TooLong { len });
-                }
-                self.packet(interface, time, packet)
-            }
-            Transport::Tcp { .. } => {
-                segments(packet).try_for_each(|segment| self.packet(interface, time, &segment))
-            }
+        let (len, is_datagram) = (packet.payload.len(), packet.header.transport == Transport::Udp);
+        if is_datagram && len > DATAGRAM_LEN_MAX {
+            return Err(CaptureError::TooLong { len });
         }
+        let timestamp = Duration::from_secs(self.epoch_unix_s) + Duration::from_nanos(time.nanos());
+        let mut write = |packet: CapturedPacket<'_>| {
+            self.frame.clear();
+            push_frame(&packet, &mut self.frame);
+            let block = EnhancedPacketBlock {
+                interface_id: interface.0,
+                timestamp,
+                original_len: self.frame.len() as u32,
+                data: Cow::Borrowed(&self.frame),
+                options: Vec::new(),
+            };
+            self.writer.write_pcapng_block(block).map(drop).map_err(write_error)
+        };
+        if is_datagram { write(*packet) } else { segments(packet).try_for_each(write) }
     }
 
     /// Flushes the writer and gives it back.
@@ -175,31 +131,6 @@ impl<W: Write> CaptureWriter<W> {
         let mut out = self.writer.into_inner();
         out.flush()?;
         Ok(out)
-    }
-
-    fn packet(
-        &mut self,
-        interface: InterfaceId,
-        time: SimTime,
-        packet: &CapturedPacket<'_>,
-    ) -> Result<(), CaptureError> {
-        let mut frame = std::mem::take(&mut self.frame);
-        frame.clear();
-        push_frame(packet, &mut frame);
-        let block = EnhancedPacketBlock {
-            interface_id: interface.0,
-            timestamp: Duration::from_secs(self.epoch_unix_s) + Duration::from_nanos(time.nanos()),
-            original_len: frame.len() as u32,
-            data: Cow::Borrowed(&frame),
-            options: Vec::new(),
-        };
-        let result = self.write_block(&block.into_block());
-        self.frame = frame;
-        result
-    }
-
-    fn write_block(&mut self, block: &Block<'_>) -> Result<(), CaptureError> {
-        self.writer.write_block(block).map(|_| ()).map_err(write_error)
     }
 }
 
@@ -232,13 +163,13 @@ fn segments<'a>(packet: &CapturedPacket<'a>) -> impl Iterator<Item = CapturedPac
         let end = packet.payload.len().min(start + SEGMENT_LEN_MAX);
         let mut piece = CapturedPacket { payload: &packet.payload[start..end], ..packet };
         piece.ip_id = packet.ip_id.wrapping_add(i as u16);
-        if let Transport::Tcp { sequence, flags, .. } = &mut piece.transport {
+        if let Transport::Tcp(TcpSegment { sequence, flags, .. }) = &mut piece.header.transport {
             *sequence = sequence.wrapping_add(start as u32);
             if i > 0 {
-                *flags = flags.without(TcpFlags::SYN);
+                *flags &= !TcpSegment::SYN;
             }
             if i + 1 < count {
-                *flags = flags.without(TcpFlags::PSH.and(TcpFlags::FIN));
+                *flags &= !(TcpSegment::PSH | TcpSegment::FIN);
             }
         }
         piece
@@ -246,13 +177,13 @@ fn segments<'a>(packet: &CapturedPacket<'a>) -> impl Iterator<Item = CapturedPac
 }
 
 fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
-    let (from, to) = (packet.source, packet.destination);
+    let (from, to) = (packet.header.source, packet.header.destination);
     out.extend_from_slice(&hardware_address(*to.ip(), packet.broadcast));
     out.extend_from_slice(&hardware_address(*from.ip(), false));
     out.extend_from_slice(&0x0800_u16.to_be_bytes());
-    let (protocol, header_len, fragment) = match packet.transport {
+    let (protocol, header_len, fragment) = match packet.header.transport {
         Transport::Udp => (PROTOCOL_UDP, UDP_LEN, 0),
-        Transport::Tcp { .. } => (PROTOCOL_TCP, TCP_LEN, DONT_FRAGMENT),
+        Transport::Tcp(_) => (PROTOCOL_TCP, TCP_LEN, DONT_FRAGMENT),
     };
     let transport_len = header_len + packet.payload.len();
     push_ip_header(packet, protocol, transport_len, fragment, out);
@@ -267,11 +198,11 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
     sum.add(&[0, protocol]);
     sum.add(&(transport_len as u16).to_be_bytes());
     sum.add(&out[at..]);
-    let (checksum_at, checksum) = match (packet.transport, sum.checksum()) {
+    let (checksum_at, checksum) = match (packet.header.transport, sum.checksum()) {
         // In UDP zero means that there is none.
         (Transport::Udp, 0) => (at + 6, 0xFFFF),
         (Transport::Udp, checksum) => (at + 6, checksum),
-        (Transport::Tcp { .. }, checksum) => (at + 16, checksum),
+        (Transport::Tcp(_), checksum) => (at + 16, checksum),
     };
     out[checksum_at..checksum_at + 2].copy_from_slice(&checksum.to_be_bytes());
 }
@@ -289,10 +220,10 @@ fn push_ip_header(
     header[2..4].copy_from_slice(&((IP_LEN + transport_len) as u16).to_be_bytes());
     header[4..6].copy_from_slice(&packet.ip_id.to_be_bytes());
     header[6..8].copy_from_slice(&fragment.to_be_bytes());
-    header[8] = packet.ttl;
+    header[8] = packet.header.ttl;
     header[9] = protocol;
-    header[12..16].copy_from_slice(&packet.source.ip().octets());
-    header[16..20].copy_from_slice(&packet.destination.ip().octets());
+    header[12..16].copy_from_slice(&packet.header.source.ip().octets());
+    header[16..20].copy_from_slice(&packet.header.destination.ip().octets());
     let mut sum = Sum::default();
     sum.add(&header);
     header[10..12].copy_from_slice(&sum.checksum().to_be_bytes());
@@ -301,17 +232,17 @@ fn push_ip_header(
 
 /// Appends the transport header with a checksum of zero.
 fn push_transport(packet: &CapturedPacket<'_>, transport_len: u16, out: &mut Vec<u8>) {
-    out.extend_from_slice(&packet.source.port().to_be_bytes());
-    out.extend_from_slice(&packet.destination.port().to_be_bytes());
-    match packet.transport {
+    out.extend_from_slice(&packet.header.source.port().to_be_bytes());
+    out.extend_from_slice(&packet.header.destination.port().to_be_bytes());
+    match packet.header.transport {
         Transport::Udp => {
             out.extend_from_slice(&transport_len.to_be_bytes());
             out.extend_from_slice(&[0, 0]);
         }
-        Transport::Tcp { sequence, acknowledgment, flags, window } => {
+        Transport::Tcp(TcpSegment { sequence, acknowledgement, flags, window }) => {
             out.extend_from_slice(&sequence.to_be_bytes());
-            out.extend_from_slice(&acknowledgment.to_be_bytes());
-            out.extend_from_slice(&[(TCP_LEN as u8 / 4) << 4, flags.0]);
+            out.extend_from_slice(&acknowledgement.to_be_bytes());
+            out.extend_from_slice(&[(TCP_LEN as u8 / 4) << 4, flags]);
             out.extend_from_slice(&window.to_be_bytes());
             out.extend_from_slice(&[0, 0, 0, 0]);
         }
@@ -345,23 +276,32 @@ impl Sum {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::net::SocketAddrV4;
 
     fn datagram(payload: &[u8]) -> CapturedPacket<'_> {
         CapturedPacket {
-            source: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 7), 137),
-            destination: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 2), 137),
+            header: PacketHeader {
+                source: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 7), 137),
+                destination: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 2), 137),
+                ttl: 128,
+                transport: Transport::Udp,
+            },
             broadcast: false,
-            ttl: 128,
             ip_id: 1,
-            transport: Transport::Udp,
             payload,
         }
     }
 
     fn segment(payload: &[u8]) -> CapturedPacket<'_> {
-        let flags = TcpFlags::SYN.and(TcpFlags::PSH).and(TcpFlags::FIN);
-        let transport = Transport::Tcp { sequence: u32::MAX, acknowledgment: 9, flags, window: 17 };
-        CapturedPacket { transport, ip_id: u16::MAX, ..datagram(payload) }
+        let flags = TcpSegment::SYN | TcpSegment::PSH | TcpSegment::FIN;
+        let transport = Transport::Tcp(TcpSegment {
+            sequence: u32::MAX,
+            acknowledgement: 9,
+            flags,
+            window: 17,
+        });
+        let header = PacketHeader { transport, ..datagram(payload).header };
+        CapturedPacket { header, ip_id: u16::MAX, ..datagram(payload) }
     }
 
     #[test]
@@ -390,9 +330,9 @@ mod tests {
     fn a_long_segment_is_cut_and_keeps_its_flags_at_the_ends() {
         let payload = vec![7; 2 * SEGMENT_LEN_MAX + 1];
         let pieces: Vec<(u32, u8, u16, usize)> = segments(&segment(&payload))
-            .map(|piece| match piece.transport {
-                Transport::Tcp { sequence, flags, .. } => {
-                    (sequence, flags.0, piece.ip_id, piece.payload.len())
+            .map(|piece| match piece.header.transport {
+                Transport::Tcp(TcpSegment { sequence, flags, .. }) => {
+                    (sequence, flags, piece.ip_id, piece.payload.len())
                 }
                 Transport::Udp => unreachable!("a segment stays one"),
             })

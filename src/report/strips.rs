@@ -6,8 +6,8 @@
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, Line, SIZE};
-use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, text};
-use super::format::so_many;
+use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
+use super::format::{quantile, so_many};
 use super::ticks;
 
 /// More dots than this are not drawn in a strip.
@@ -49,15 +49,14 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let mut free_from = 0.0;
     for (value, label) in &axis.ticks {
         let x = axis.x(*value);
-        out.push(Shape::Line { points: vec![(x, top), (x, bottom)], width: 1.0, colour: GRID });
+        stroke(out, (x, top), (x, bottom), 1.0, GRID);
         let half = text_width(label, TEXT) / 2.0;
         if x - half >= free_from {
             text(out, (x, bottom + 17.0), label, TEXT, Anchor::Middle, SOFT);
             free_from = x + half + 10.0;
         }
     }
-    let base = vec![(axis.left, bottom), (axis.right, bottom)];
-    out.push(Shape::Line { points: base, width: 1.0, colour: AXIS });
+    stroke(out, (axis.left, bottom), (axis.right, bottom), 1.0, AXIS);
     let what = if axis.log { format!("{} (logarithmic)", chart.what) } else { chart.what.clone() };
     let what = shorten(&what, TEXT, width - 2.0 * MARGIN);
     text(out, (axis.right, bottom + 40.0), &what, TEXT, Anchor::End, SOFT);
@@ -69,8 +68,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
         text(out, (axis.right + 22.0, middle), &note, TEXT, Anchor::Start, SOFT);
         if index > 0 {
             let y = top + strip * index as f64;
-            let points = vec![(MARGIN, y), (width - MARGIN, y)];
-            out.push(Shape::Line { points, width: 1.0, colour: GRID });
+            stroke(out, (MARGIN, y), (width - MARGIN, y), 1.0, GRID);
         }
         dots(out, &axis, line, index, (middle, strip));
     }
@@ -116,13 +114,12 @@ fn dots(out: &mut Vec<Shape>, axis: &Axis, line: &Line, index: usize, (middle, s
     let values: Vec<f64> = line.points.iter().map(|p| p.0).collect();
     let Some((&first, &last)) = values.first().zip(values.last()) else { return };
     let ink = colour(index);
-    let at = |per_mille: usize| values[((values.len() * per_mille).div_ceil(1000)).max(1) - 1];
+    let at = |per_mille| quantile(&values, per_mille);
     let room = strip / 2.0 - 8.0;
     let (low, high) = (axis.x(at(100)), axis.x(at(900)));
     let corners = ((low - 1.0, middle - room * 0.9), (high + 1.0, middle + room * 0.9));
     out.push(Shape::Rect { from: corners.0, to: corners.1, colour: ink, alpha: 0.14 });
-    let ends = vec![(axis.x(first), middle), (axis.x(last), middle)];
-    out.push(Shape::Line { points: ends, width: 1.0, colour: ink });
+    stroke(out, (axis.x(first), middle), (axis.x(last), middle), 1.0, ink);
     let shown: Vec<f64> = match values.len() {
         n if n <= DOTS_MAX => values.clone(),
         n => {
@@ -141,8 +138,7 @@ fn dots(out: &mut Vec<Shape>, axis: &Axis, line: &Line, index: usize, (middle, s
         }
     }
     let x = axis.x(at(500));
-    let points = vec![(x, middle - room), (x, middle + room)];
-    out.push(Shape::Line { points, width: 3.0, colour: INK });
+    stroke(out, (x, middle - room), (x, middle + room), 3.0, INK);
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! characters, so it reads the same in a pipe, a file and a test.
 
 use super::command::again;
-use super::format::{called, clock, duration, value};
+use super::format::{called, clock, duration, seconds_per, title_of, value};
 use super::timeline::{self, fault_figures};
 use crate::base::visible;
 use crate::measure::{FaultSpan, Measure, RunResult, Verdict};
@@ -35,14 +35,6 @@ pub struct Style {
 impl Style {
     /// For a pipe, a file and tests: no colour, 100 columns.
     pub const PLAIN: Style = Style { colour: false, width: 100 };
-
-    /// For standard output: colour if `takes_colour`, which the caller asks of
-    /// [`std::io::IsTerminal`] and of the environment (`NO_COLOR`, `TERM`), and as many columns as a terminal
-    /// has, 100 at most; 100 if it is none.
-    pub fn for_terminal(takes_colour: bool, columns: Option<u16>) -> Style {
-        let width = columns.map_or(Style::PLAIN.width, usize::from).min(Style::PLAIN.width);
-        Style { colour: takes_colour, width }
-    }
 
     pub(super) fn paint(self, paint: Paint, text: &str) -> String {
         if !self.colour {
@@ -91,7 +83,9 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     faults(&mut out, result, style);
     steps(&mut out, result, style);
     numbers(&mut out, result, style);
-    footer(&mut out, result, extras, style);
+    out.push('\n');
+    files(&mut out, &extras.files, style);
+    out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), again(result)));
     out
 }
 
@@ -115,8 +109,7 @@ fn headline(result: &RunResult, extras: &Extras, style: Style) -> String {
         format!("{} simulated{wall}", duration(result.sim_time.as_secs_f64())),
         format!("digest {:016x}", result.digest),
     ];
-    let title = if result.title.is_empty() { &result.scenario } else { &result.title };
-    let title = one_line(title);
+    let title = one_line(title_of(result));
     let word = verdict_word(verdict);
     let mut line = format!(
         "{}  {}",
@@ -148,6 +141,15 @@ pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
     }
 }
 
+/// A verdict in tables, and as a class of pages.
+pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Pass => "pass",
+        Verdict::Fail => "fail",
+        Verdict::NotJudged => "not-judged",
+    }
+}
+
 pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
     match verdict {
         Verdict::Pass => Paint::Good,
@@ -157,56 +159,36 @@ pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
 }
 
 pub(super) fn heading(out: &mut String, title: &str, style: Style) {
-    out.push('\n');
-    out.push_str(&style.paint(Paint::Dim, title));
-    out.push('\n');
+    out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
+}
+
+/// Says how many more there are, and perhaps where, if not `all` are `shown`.
+pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
+    if all > shown {
+        out.push_str(&format!("  and {} more{rest}\n", all - shown));
+    }
 }
 
 fn expectations(out: &mut String, result: &RunResult, style: Style) {
-    if result.expectations.is_empty() {
-        heading(out, "expectations", style);
-        out.push_str("  none in this scenario: the verdict says only that it ran\n");
-        return;
-    }
     heading(out, "expectations", style);
-    let names = result.expectations.iter().map(|e| one_line(&e.title()));
-    let name_column =
-        names.map(|n| columns(&n)).filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
-    let verdict_column = result
-        .expectations
-        .iter()
-        .map(|e| columns(mark(e.verdict)))
-        .max()
-        .expect("there is an expectation");
-    let indent = 2 + verdict_column + 2;
+    let Some(marks) = result.expectations.iter().map(|e| mark(e.verdict).len()).max() else {
+        return out.push_str("  none in this scenario: the verdict says only that it ran\n");
+    };
+    let names = result.expectations.iter().map(|e| columns(&one_line(&e.title())));
+    let names = names.filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
+    let indent = 2 + marks + 2;
+    let beside = indent + names + 2;
     for e in &result.expectations {
-        let name = one_line(&e.title());
-        let gap = " ".repeat(verdict_column - columns(mark(e.verdict)) + 2);
-        out.push_str("  ");
-        out.push_str(&style.paint(verdict_paint(e.verdict), mark(e.verdict)));
-        out.push_str(&gap);
-        let detail = one_line(&e.detail);
-        let (hang, room) = if columns(&name) <= name_column {
-            (indent + name_column + 2, style.width.saturating_sub(indent + name_column + 2))
-        } else {
-            (indent + 2, 0)
+        let (name, detail) = (one_line(&e.title()), one_line(&e.detail));
+        let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
+        let gap = " ".repeat(marks - mark(e.verdict).len());
+        out.push_str(&format!("  {verdict}{gap}  {}", hanging(&name, indent, style.width)));
+        let (gap, column) = match names.checked_sub(columns(&name)) {
+            _ if detail.is_empty() => (String::new(), 0),
+            Some(short) if beside + 30 <= style.width => (" ".repeat(short + 2), beside),
+            _ => (format!("\n{:indent$}  ", ""), indent + 2),
         };
-        let name_lines = wrap(&name, style.width - indent);
-        out.push_str(&name_lines.join(&format!("\n{}", " ".repeat(indent))));
-        if detail.is_empty() {
-            out.push('\n');
-            continue;
-        }
-        if room >= 30 {
-            out.push_str(&" ".repeat(hang - indent - columns(&name)));
-        } else {
-            out.push('\n');
-            out.push_str(&" ".repeat(indent + 2));
-        }
-        let hang = if room >= 30 { hang } else { indent + 2 };
-        let lines = wrap(&detail, style.width - hang);
-        out.push_str(&lines.join(&format!("\n{}", " ".repeat(hang))));
-        out.push('\n');
+        out.push_str(&format!("{gap}{}\n", hanging(&detail, column, style.width)));
     }
 }
 
@@ -219,46 +201,29 @@ fn mark(verdict: Verdict) -> &'static str {
 }
 
 fn faults(out: &mut String, result: &RunResult, style: Style) {
-    if result.faults.is_empty() {
-        return;
-    }
-    heading(out, "faults", style);
-    let shown = &result.faults[..result.faults.len().min(FAULTS_MAX)];
-    let times: Vec<String> = shown.iter().map(|f| fault_time(f, result)).collect();
-    let column = times.iter().map(|t| columns(t)).max().unwrap_or(0);
-    for (i, (fault, time)) in shown.iter().zip(&times).enumerate() {
-        let lines = wrap(&one_line(&fault.title()), style.width - column - 4);
-        let hang = format!("\n{}", " ".repeat(column + 4));
-        out.push_str(&format!("  {time:column$}  {}\n", lines.join(&hang)));
-        let figures = fault_figures(result, i);
-        if !figures.is_empty() {
-            for line in wrap_items(&figures, style.width - column - 4) {
-                out.push_str(&format!("  {:column$}  {line}\n", ""));
-            }
-        }
-    }
-    if result.faults.len() > shown.len() {
-        out.push_str(&format!("  and {} more\n", result.faults.len() - shown.len()));
-    }
+    let shown = result.faults.iter().take(FAULTS_MAX).enumerate();
+    let rows = shown.map(|(i, f)| (fault_time(f, result), f.title(), fault_figures(result, i)));
+    timed(out, "faults", rows.collect(), style);
+    more(out, result.faults.len(), FAULTS_MAX, "");
 }
 
 /// What operators and users did, and what came of it.
 fn steps(out: &mut String, result: &RunResult, style: Style) {
-    let all = timeline::entries(result);
-    let steps: Vec<_> = all.iter().filter(|entry| entry.step).collect();
-    if steps.is_empty() {
-        return;
-    }
-    heading(out, "steps", style);
-    let times: Vec<String> = steps.iter().take(STEPS_MAX).map(|s| clock(s.at)).collect();
-    let column = times.iter().map(|t| columns(t)).max().unwrap_or(0);
-    for (step, time) in steps.iter().zip(&times) {
-        let lines = wrap(&one_line(&step.what), style.width - column - 4);
-        let hang = format!("\n{}", " ".repeat(column + 4));
-        out.push_str(&format!("  {time:column$}  {}\n", lines.join(&hang)));
-    }
-    if steps.len() > STEPS_MAX {
-        out.push_str(&format!("  and {} more\n", steps.len() - STEPS_MAX));
+    let steps: Vec<_> = timeline::entries(result).into_iter().filter(|entry| entry.step).collect();
+    let rows = steps.iter().take(STEPS_MAX).map(|s| (clock(s.at), s.what.clone(), Vec::new()));
+    timed(out, "steps", rows.collect(), style);
+    more(out, steps.len(), STEPS_MAX, "");
+}
+
+/// Under a heading, if there is anything: when, what, and its figures below that.
+fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>, style: Style) {
+    let Some(column) = rows.iter().map(|(time, ..)| columns(time)).max() else { return };
+    heading(out, title, style);
+    for (time, what, figures) in rows {
+        out.push_str(&format!("  {time:column$}  {}\n", hanging(&what, column + 4, style.width)));
+        for line in wrap(figures.iter().map(String::as_str), " · ", style.width - column - 4) {
+            out.push_str(&format!("  {:column$}  {line}\n", ""));
+        }
     }
 }
 
@@ -294,18 +259,14 @@ pub(super) fn brief(m: &Measure) -> String {
 
 /// Whether one figure says everything about a measure.
 pub(super) fn is_single(m: &Measure) -> bool {
-    m.n <= 1 || (m.n > 0 && m.min == m.max && seconds(m).is_none())
-}
-
-fn seconds(m: &Measure) -> Option<f64> {
-    super::format::seconds_per(&m.unit)
+    m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
 fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let slugs: Vec<String> = result.faults.iter().take(FAULTS_MAX).map(FaultSpan::slug).collect();
     let free = |m: &&Measure| !slugs.iter().any(|s| fault_measure(&m.name, s).is_some());
     let rows: Vec<&Measure> = result.measures.iter().filter(free).collect();
-    let (shown, more) = rows.split_at(rows.len().min(ROWS_MAX));
+    let shown = &rows[..rows.len().min(ROWS_MAX)];
     let (single, spread): (Vec<&Measure>, Vec<&Measure>) =
         shown.iter().copied().partition(|m| is_single(m));
     let longest = shown.iter().map(|m| columns(&called(&m.name))).max().unwrap_or(0);
@@ -325,9 +286,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
     if !spread.is_empty() {
         distributions(out, &spread, name_column, style);
     }
-    if !more.is_empty() {
-        out.push_str(&format!("  and {} more in the files of --out\n", more.len()));
-    }
+    more(out, rows.len(), ROWS_MAX, " in the files of --out");
 }
 
 fn distributions(out: &mut String, rows: &[&Measure], name_column: usize, style: Style) {
@@ -376,18 +335,9 @@ fn name_cell(name: &str, column: usize) -> String {
     }
 }
 
-fn footer(out: &mut String, result: &RunResult, extras: &Extras, style: Style) {
-    out.push('\n');
-    for (i, line) in file_lines(&extras.files, style).iter().enumerate() {
-        let label = if i == 0 { "files" } else { "" };
-        out.push_str(&format!("{}  {line}\n", style.paint(Paint::Dim, &format!("{label:5}"))));
-    }
-    out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), again(result)));
-}
-
-/// One line per folder, to stand right of a label: `out/  report.html, summary.json, measures.parquet`;
+/// One line per folder, right of a label: `out/  report.html, summary.json, measures.parquet`;
 /// broken between the names where it is too long.
-pub(super) fn file_lines(files: &[PathBuf], style: Style) -> Vec<String> {
+pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
     let mut folders: Vec<(String, Vec<String>)> = Vec::new();
     for file in files {
         let folder = file.parent().map(|p| p.display().to_string()).unwrap_or_default();
@@ -399,15 +349,15 @@ pub(super) fn file_lines(files: &[PathBuf], style: Style) -> Vec<String> {
             None => folders.push((folder, vec![name])),
         }
     }
-    let line = |(folder, names): (String, Vec<String>)| {
-        if names.len() > 6 {
-            return format!("{folder}/  {} files", names.len());
-        }
-        let indent = " ".repeat(7 + columns(&folder) + 3);
-        let names = wrap(&names.join(", "), style.width.saturating_sub(indent.len()).max(30));
-        format!("{folder}/  {}", names.join(&format!("\n{indent}")))
-    };
-    folders.into_iter().map(line).collect()
+    for (i, (folder, names)) in folders.iter().enumerate() {
+        let label = style.paint(Paint::Dim, if i == 0 { "files" } else { "     " });
+        let indent = 7 + columns(folder) + 3;
+        let names = match names.len() {
+            ..=6 => hanging(&names.join(", "), indent, style.width.max(indent + 30)),
+            many => format!("{many} files"),
+        };
+        out.push_str(&format!("{label}  {folder}/  {names}\n"));
+    }
 }
 
 /// A name from a scenario may hold anything; on the terminal it is one line without control characters.
@@ -420,34 +370,24 @@ pub(super) fn columns(text: &str) -> usize {
     text.chars().count()
 }
 
-/// Breaks at spaces; a word longer than the width stays whole, so it can be copied.
-pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut() {
-            Some(line) if columns(line) + 1 + columns(word) <= width => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(word.to_string()),
-        }
-    }
-    if lines.is_empty() {
-        lines.push(String::new());
-    }
-    lines
+/// Any text as it stands from column `indent` on: broken at spaces, its further lines indented.
+pub fn hanging(text: &str, indent: usize, width: usize) -> String {
+    wrap(one_line(text).split(' '), " ", width - indent).join(&format!("\n{:indent$}", ""))
 }
 
-/// Joins items with a middle dot, breaking lines only between items.
-pub(super) fn wrap_items(items: &[String], width: usize) -> Vec<String> {
+/// Joins items, breaking lines only between them: one longer than the width stays whole, so it can be copied.
+pub(super) fn wrap<'a>(
+    items: impl Iterator<Item = &'a str>,
+    by: &str,
+    width: usize,
+) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
-            Some(line) if columns(line) + 3 + columns(item) <= width => {
-                line.push_str(" · ");
-                line.push_str(item);
+            Some(line) if columns(line) + columns(by) + columns(item) <= width => {
+                line.extend([by, item])
             }
-            _ => lines.push(item.clone()),
+            _ => lines.push(item.to_string()),
         }
     }
     lines

@@ -6,31 +6,12 @@ const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
 const DAY: f64 = 86_400.0;
 
-/// Steps in which people count time, in seconds; longer ones are multiples of a day.
-const TIME_STEPS: [f64; 23] = [
-    1.0,
-    2.0,
-    5.0,
-    10.0,
-    15.0,
-    30.0,
-    60.0,
-    120.0,
-    300.0,
-    600.0,
-    900.0,
-    1800.0,
-    3600.0,
-    7200.0,
-    10800.0,
-    14400.0,
-    21600.0,
-    43200.0,
-    86400.0,
-    172_800.0,
-    432_000.0,
-    864_000.0,
-    2_592_000.0,
+/// Steps in which people count time, unit by unit; longer ones are multiples of a day.
+const TIME_STEPS: [(f64, &[f64]); 4] = [
+    (1.0, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),
+    (MINUTE, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),
+    (HOUR, &[1.0, 2.0, 3.0, 4.0, 6.0, 12.0]),
+    (DAY, &[1.0, 2.0, 5.0, 10.0, 30.0]),
 ];
 
 /// A mark: its value on the axis and its text.
@@ -48,10 +29,17 @@ fn time_step(rough: f64) -> f64 {
     if rough <= 0.5 {
         return round_up(rough);
     }
-    TIME_STEPS
-        .into_iter()
-        .find(|&s| s >= rough * 0.999_999)
-        .unwrap_or_else(|| round_up(rough / DAY) * DAY)
+    let mut steps = TIME_STEPS.iter().flat_map(|(unit, all)| all.iter().map(move |n| n * unit));
+    steps.find(|&s| s >= rough * 0.999_999).unwrap_or_else(|| round_up(rough / DAY) * DAY)
+}
+
+/// The round step of which some five cover this length.
+fn step_over(length: f64, unit: &str, whole: bool) -> f64 {
+    match seconds_per(unit) {
+        Some(scale) => time_step(length * scale / 5.0) / scale,
+        None if whole => round_up(length / 5.0).max(1.0),
+        None => round_up(length / 5.0),
+    }
 }
 
 /// Multiples of `step` within the range.
@@ -92,11 +80,7 @@ pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
         return (100.0, (0..=5).map(|i| (f64::from(i) * 20.0, format!("{} %", i * 20))).collect());
     }
     let max = if max > 0.0 && max.is_finite() { max } else { 1.0 };
-    let step = match seconds_per(unit) {
-        Some(scale) => time_step(max * scale / 5.0) / scale,
-        None if whole => round_up(max / 5.0).max(1.0),
-        None => round_up(max / 5.0),
-    };
+    let step = step_over(max, unit, whole);
     let top = (max / step - 1e-6).ceil() * step;
     let label = |v: f64| match seconds_per(unit) {
         Some(scale) => duration(v * scale),
@@ -126,11 +110,7 @@ pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Ve
 fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     let room = if max > min { (max - min) * 1.1 } else { max * 0.1 };
     let scale = seconds_per(unit);
-    let step = match scale {
-        Some(scale) => time_step(room * scale / 5.0) / scale,
-        None if whole => round_up(room / 5.0).max(1.0),
-        None => round_up(room / 5.0),
-    };
+    let step = step_over(room, unit, whole);
     let mut low = ((min / step + 1e-6).floor() * step).max(0.0);
     let mut high = (max / step - 1e-6).ceil() * step;
     if unit == "%" && max <= 100.0 {

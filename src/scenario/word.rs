@@ -12,6 +12,7 @@ use super::setup::Setup;
 use super::step::Step;
 use super::witness::Witness;
 use super::workload::{Probe, Workload};
+use crate::measure::catalogue::{Caption, Rank};
 use crate::measure::definition::Definition;
 use crate::measure::{Heading, Watcher};
 use crate::sim::LogEntry;
@@ -85,6 +86,10 @@ pub struct Watching {
     pub watcher: fn(&Arc<Plan>) -> Option<Box<dyn Watcher>>,
     /// What is measured.
     pub measures: &'static [(Heading, &'static [&'static Definition])],
+    /// How much that matters, by the beginning of its names.
+    pub ranks: &'static [(&'static str, Rank)],
+    /// What its charts are called.
+    pub charts: &'static [Caption],
     /// What its machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
     /// What its witness judges every run by.
@@ -108,6 +113,8 @@ impl Watching {
         witness: |_| None,
         watcher: |_| None,
         measures: &[],
+        ranks: &[],
+        charts: &[],
         events: Vec::new,
         rules: None,
     };

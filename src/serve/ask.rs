@@ -10,6 +10,7 @@
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
 use crate::base::SimDuration;
+use crate::measure::figures::so_many;
 use crate::wire::name_service::{
     DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
     Rcode, compose,
@@ -110,72 +111,18 @@ pub struct Status {
     pub statistics: Option<NodeStatistics>,
 }
 
-/// Why there is no answer.
+/// Why a server gave nothing, in words that say how to proceed.
 #[derive(Debug, Error)]
 pub enum AskError {
     /// The local address or port cannot be used.
-    #[error("cannot send from {from}: {error}; {}", advice_on_binding(*from, error.kind()))]
-    Bind {
-        /// What was wanted.
-        from: SocketAddrV4,
-        /// What the system says.
-        error: io::Error,
-    },
-    /// The system cannot send there.
-    #[error("cannot send to {server}: {error}")]
-    Send {
-        /// Where to.
-        server: SocketAddrV4,
-        /// What the system says.
-        error: io::Error,
-    },
-    /// The machine is there, the service is not.
-    #[error(
-        "nobody listens on UDP port {} of {}: is the server running, and on this address? \
-         (--port asks another port)",
-        .0.port(), .0.ip()
-    )]
-    Refused(SocketAddrV4),
-    /// Nothing came, or nothing that fits.
-    #[error("no answer from {server} to {tries} {}{}", requests(*tries), .strange.advice())]
-    Silent {
-        /// Who was asked.
-        server: SocketAddrV4,
-        /// How often.
-        tries: u32,
-        /// What came instead.
-        strange: Strange,
-    },
-}
-
-/// What came and was no answer.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Strange {
-    /// Datagrams that are no name service message, the last one's flaw.
-    pub malformed: Option<DecodeError>,
-    /// Answers to something else.
-    pub others: u32,
-    /// WACKs, after which nothing followed.
-    pub wacks: u32,
-}
-
-impl Strange {
-    fn advice(&self) -> String {
-        if self.wacks > 0 {
-            return ": it asked to wait (WACK) and then fell silent".to_string();
-        }
-        if let Some(flaw) = self.malformed {
-            return format!(": what came was malformed ({flaw})");
-        }
-        if self.others > 0 {
-            return format!(": {} datagrams came that answer something else", self.others);
-        }
-        ": check address and firewall, or give it more time with --timeout and --tries".to_string()
-    }
-}
-
-fn requests(tries: u32) -> &'static str {
-    if tries == 1 { "request" } else { "requests" }
+    #[error("{0}")]
+    Local(String),
+    /// What was to be pulled is not there.
+    #[error("{0}")]
+    NotThere(String),
+    /// No answer came, or none that can be believed or kept.
+    #[error("{0}")]
+    Failed(String),
 }
 
 fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
@@ -199,172 +146,157 @@ pub fn ask(
     name: &NetbiosName,
     scope: &ScopeId,
 ) -> Result<Reply, AskError> {
-    let bind = |error| AskError::Bind { from: asking.from, error };
-    let send = |error| AskError::Send { server: asking.server, error };
-    let socket = UdpSocket::bind(asking.from).map_err(bind)?;
+    let Asking { server, from, timeout, tries } = *asking;
+    let socket = UdpSocket::bind(from).map_err(|error| {
+        let advice = advice_on_binding(from, error.kind());
+        AskError::Local(format!("cannot send from {from}: {error}; {advice}"))
+    })?;
+    let failed = |error: io::Error| {
+        AskError::Failed(match (error.kind(), server.ip(), server.port()) {
+            // The machine is there, the service is not.
+            (ErrorKind::ConnectionRefused, ip, port) => format!(
+                "nobody listens on UDP port {port} of {ip}: is the server running, and on this address? \
+                 (--port asks another port)"
+            ),
+            _ => format!("cannot send to {server}: {error}"),
+        })
+    };
     // Connected, so that the system keeps strangers out and says when nobody listens.
-    socket.connect(asking.server).map_err(send)?;
-    let local = match socket.local_addr().map_err(send)?.ip() {
+    socket.connect(server).map_err(failed)?;
+    let local = match socket.local_addr().map_err(failed)?.ip() {
         std::net::IpAddr::V4(local) => local,
         std::net::IpAddr::V6(_) => Ipv4Addr::UNSPECIFIED,
     };
-    let id = RandomState::new().hash_one(asking.server) as u16;
-    let bytes = compose_request(id, request, name, scope, local);
-    let mut talk = Talk {
-        asking,
-        socket,
-        expected: Expected { id, request, name, scope },
-        wacks: Vec::new(),
-        strange: Strange::default(),
-        datagrams: 0,
-    };
-    let start = Instant::now();
-    for tries in 1..=asking.tries.max(1) {
-        talk.send(&bytes)?;
-        if let Some(answer) = talk.wait(Instant::now() + duration(asking.timeout))? {
-            return Ok(Reply {
-                wacks: talk.wacks,
-                tries,
-                elapsed: SimDuration::from_nanos(start.elapsed().as_nanos() as u64),
-                local,
-                ..answer
-            });
+    let id = RandomState::new().hash_one(server) as u16;
+    let talk = Talk { id, request, name, scope, socket, local, start: Instant::now() };
+    let (bytes, mut so_far) = (talk.compose(), Meanwhile::default());
+    while so_far.tries < tries.max(1) {
+        so_far.tries += 1;
+        talk.socket.send(&bytes).map_err(failed)?;
+        if let Some(reply) = talk.wait(timeout, &mut so_far).map_err(failed)? {
+            return Ok(reply);
         }
     }
-    talk.strange.wacks = talk.wacks.len() as u32;
-    Err(AskError::Silent {
-        server: asking.server,
-        tries: asking.tries.max(1),
-        strange: talk.strange,
-    })
+    let requests = so_many(so_far.tries.into(), "request");
+    Err(AskError::Failed(format!("no answer from {server} to {requests}: {}", so_far.advice())))
 }
 
-/// The bytes of a request.
-fn compose_request(
-    id: u16,
-    request: &Request,
-    name: &NetbiosName,
-    scope: &ScopeId,
-    local: Ipv4Addr,
-) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let claim = |address, nb_flags, ttl| compose::Claim {
-        id,
-        name,
-        scope,
-        nb_flags,
-        address,
-        ttl,
-        broadcast: false,
-    };
-    match *request {
-        Request::Query => compose::query(id, name, scope, false, &mut bytes),
-        Request::Status => compose::node_status_request(id, name, scope, false, &mut bytes),
-        Request::Register { address, flags, kind, ttl } => {
-            let claim = claim(address, flags, ttl);
-            match kind {
-                RegisterKind::Plain => compose::registration(&claim, &mut bytes),
-                RegisterKind::Refresh => compose::refresh(&claim, &mut bytes),
-                RegisterKind::Multihomed => compose::multihomed_registration(&claim, &mut bytes),
-            }
-        }
-        Request::Release { address, flags } => {
-            compose::release(&claim(address.unwrap_or(local), flags, 0), &mut bytes);
-        }
-    }
-    bytes
-}
-
-/// One request and what has come back so far.
+/// One request.
 struct Talk<'a> {
-    asking: &'a Asking,
-    socket: UdpSocket,
-    expected: Expected<'a>,
-    wacks: Vec<u32>,
-    strange: Strange,
-    datagrams: usize,
-}
-
-impl Talk<'_> {
-    fn send(&self, bytes: &[u8]) -> Result<(), AskError> {
-        match self.socket.send(bytes) {
-            Ok(_) => Ok(()),
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-                Err(AskError::Refused(self.asking.server))
-            }
-            Err(error) => Err(AskError::Send { server: self.asking.server, error }),
-        }
-    }
-
-    /// Waits for the answer until `end`, or longer if a WACK says so.
-    fn wait(&mut self, mut end: Instant) -> Result<Option<Reply>, AskError> {
-        let mut buffer = [0; 65_536];
-        while self.datagrams < DATAGRAMS_MAX {
-            let Some(left) = end.checked_duration_since(Instant::now()).filter(|d| !d.is_zero())
-            else {
-                return Ok(None);
-            };
-            let failed = |error| AskError::Send { server: self.asking.server, error };
-            self.socket.set_read_timeout(Some(left)).map_err(failed)?;
-            let len = match self.socket.recv(&mut buffer) {
-                Ok(len) => len,
-                Err(error) => match error.kind() {
-                    ErrorKind::WouldBlock | ErrorKind::TimedOut => return Ok(None),
-                    ErrorKind::Interrupted => continue,
-                    ErrorKind::ConnectionRefused => {
-                        return Err(AskError::Refused(self.asking.server));
-                    }
-                    _ => return Err(failed(error)),
-                },
-            };
-            self.datagrams += 1;
-            match self.expected.judge(&buffer[..len]) {
-                Heard::Answer(reply) => return Ok(Some(reply)),
-                Heard::Wack(seconds) if self.wacks.len() < WACKS_MAX => {
-                    self.wacks.push(seconds);
-                    let pause = Duration::from_secs(u64::from(seconds)).min(WACK_MAX);
-                    end = end.max(Instant::now() + pause);
-                }
-                Heard::Wack(_) | Heard::Other => self.strange.others += 1,
-                Heard::Malformed(flaw) => self.strange.malformed = Some(flaw),
-            }
-        }
-        Ok(None)
-    }
-}
-
-/// What an answer must look like.
-struct Expected<'a> {
     id: u16,
     request: &'a Request,
     name: &'a NetbiosName,
     scope: &'a ScopeId,
+    socket: UdpSocket,
+    local: Ipv4Addr,
+    start: Instant,
 }
 
-enum Heard {
-    Answer(Reply),
-    Wack(u32),
-    Other,
-    Malformed(DecodeError),
+/// How often it was sent, and what came and was no answer.
+#[derive(Default)]
+struct Meanwhile {
+    tries: u32,
+    datagrams: usize,
+    /// The waits asked for, in seconds.
+    wacks: Vec<u32>,
+    /// Of datagrams that are no name service message, the last one's flaw.
+    malformed: Option<DecodeError>,
 }
 
-impl Expected<'_> {
-    fn judge(&self, bytes: &[u8]) -> Heard {
-        let packet = match NamePacket::decode(bytes) {
-            Ok(packet) => packet,
-            Err(flaw) => return Heard::Malformed(flaw),
+impl Meanwhile {
+    fn advice(&self) -> String {
+        match (self.wacks.len(), self.malformed, self.datagrams) {
+            (1.., ..) => "it asked to wait (WACK) and then fell silent".into(),
+            (_, Some(flaw), _) => format!("what came was malformed ({flaw})"),
+            (.., others @ 1..) => format!("{others} datagrams came that answer something else"),
+            _ => {
+                "check address and firewall, or give it more time with --timeout and --tries".into()
+            }
+        }
+    }
+}
+
+impl Talk<'_> {
+    /// The bytes of a request.
+    fn compose(&self) -> Vec<u8> {
+        let Talk { id, request, name, scope, local, .. } = *self;
+        let mut bytes = Vec::new();
+        let claim = |address, nb_flags, ttl| compose::Claim {
+            id,
+            name,
+            scope,
+            nb_flags,
+            address,
+            ttl,
+            broadcast: false,
         };
+        match *request {
+            Request::Query => compose::query(id, name, scope, false, &mut bytes),
+            Request::Status => compose::node_status_request(id, name, scope, false, &mut bytes),
+            Request::Register { address, flags, kind, ttl } => {
+                let claim = claim(address, flags, ttl);
+                match kind {
+                    RegisterKind::Plain => compose::registration(&claim, &mut bytes),
+                    RegisterKind::Refresh => compose::refresh(&claim, &mut bytes),
+                    RegisterKind::Multihomed => {
+                        compose::multihomed_registration(&claim, &mut bytes)
+                    }
+                }
+            }
+            Request::Release { address, flags } => {
+                compose::release(&claim(address.unwrap_or(local), flags, 0), &mut bytes);
+            }
+        }
+        bytes
+    }
+
+    /// Waits for the answer so long, or longer if a WACK says so.
+    fn wait(&self, timeout: SimDuration, so_far: &mut Meanwhile) -> io::Result<Option<Reply>> {
+        let mut end = Instant::now() + duration(timeout);
+        let mut buffer = [0; 65_536];
+        while so_far.datagrams < DATAGRAMS_MAX
+            && let Some(left) = left_until(end)
+        {
+            self.socket.set_read_timeout(Some(left))?;
+            let len = match self.socket.recv(&mut buffer) {
+                Ok(len) => len,
+                Err(error) => match error.kind() {
+                    ErrorKind::WouldBlock | ErrorKind::TimedOut => break,
+                    ErrorKind::Interrupted => continue,
+                    _ => return Err(error),
+                },
+            };
+            so_far.datagrams += 1;
+            match NamePacket::decode(&buffer[..len]) {
+                Err(flaw) => so_far.malformed = Some(flaw),
+                Ok(packet) if !self.is_meant(&packet) => {}
+                Ok(packet) if packet.opcode() == Opcode::Wack => {
+                    if let Some(wack) = packet.answer.filter(|_| so_far.wacks.len() < WACKS_MAX) {
+                        so_far.wacks.push(wack.ttl);
+                        let pause = Duration::from_secs(wack.ttl.into()).min(WACK_MAX);
+                        end = end.max(Instant::now() + pause);
+                    }
+                }
+                Ok(packet) => {
+                    if let Some(reply) = self.reply(&packet, so_far) {
+                        return Ok(Some(reply));
+                    }
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn is_meant(&self, packet: &NamePacket<'_>) -> bool {
         // A refusal may name nothing at all; what it names must be ours.
         let bare = packet.name().is_none() && packet.trailing.is_empty();
         let about = bare || packet.is_about(self.name, self.scope);
-        if packet.id != self.id || !packet.flags.is_response() || !about {
-            return Heard::Other;
-        }
-        let opcode = packet.opcode();
-        let record = packet.answer.as_ref();
-        if opcode == Opcode::Wack {
-            return record.map_or(Heard::Other, |record| Heard::Wack(record.ttl));
-        }
+        packet.id == self.id && packet.flags.is_response() && about
+    }
+
+    /// What a response says, if it is of the kind that answers the request.
+    fn reply(&self, packet: &NamePacket<'_>, so_far: &Meanwhile) -> Option<Reply> {
+        let (opcode, record) = (packet.opcode(), packet.answer.as_ref());
         // Refreshes are answered as registrations, by some with the opcode of the request.
         let fits = match self.request {
             Request::Query | Request::Status => opcode == Opcode::Query,
@@ -390,10 +322,7 @@ impl Expected<'_> {
             Request::Query => record.is_none_or(|record| record.entries().len() == 0),
             _ => false,
         };
-        if !fits || (positive && lacks) {
-            return Heard::Other;
-        }
-        Heard::Answer(Reply {
+        (fits && !(positive && lacks)).then(|| Reply {
             rcode,
             ttl: record.map_or(0, |record| record.ttl),
             entries: match self.request {
@@ -401,41 +330,26 @@ impl Expected<'_> {
                 _ => record.map_or(Vec::new(), |record| record.entries().collect()),
             },
             status,
-            wacks: Vec::new(),
-            tries: 0,
-            elapsed: SimDuration::ZERO,
-            local: Ipv4Addr::UNSPECIFIED,
+            wacks: so_far.wacks.clone(),
+            tries: so_far.tries,
+            elapsed: SimDuration::from_nanos(self.start.elapsed().as_nanos() as u64),
+            local: self.local,
         })
     }
 }
 
-/// A code by the name that RFC 1002 gives it, such as `NAM_ERR`.
-pub fn rcode_name(rcode: Rcode) -> &'static str {
+/// A code by the name that RFC 1002 gives it, and what it means (4.2.6, 4.2.11, 4.2.14).
+pub fn rcode_words(rcode: Rcode) -> (&'static str, &'static str) {
     match rcode {
-        Rcode::Ok => "OK",
-        Rcode::FormatError => "FMT_ERR",
-        Rcode::ServerFailure => "SRV_ERR",
-        Rcode::NameError => "NAM_ERR",
-        Rcode::Unsupported => "IMP_ERR",
-        Rcode::Refused => "RFS_ERR",
-        Rcode::Active => "ACT_ERR",
-        Rcode::Conflict => "CFT_ERR",
-        Rcode::Unknown(_) => "unknown",
-    }
-}
-
-/// What a code means, in words (RFC 1002 4.2.6, 4.2.11, 4.2.14).
-pub fn rcode_meaning(rcode: Rcode) -> &'static str {
-    match rcode {
-        Rcode::Ok => "the answer is yes",
-        Rcode::FormatError => "the server found the request malformed",
-        Rcode::ServerFailure => "the server failed and cannot process names",
-        Rcode::NameError => "the server knows no such name",
-        Rcode::Unsupported => "the server does not support this request",
-        Rcode::Refused => "the server refuses this by its policy",
-        Rcode::Active => "another node owns the name",
-        Rcode::Conflict => "the name is in conflict: more than one node holds it",
-        Rcode::Unknown(_) => "no documented meaning",
+        Rcode::Ok => ("OK", "the answer is yes"),
+        Rcode::FormatError => ("FMT_ERR", "the server found the request malformed"),
+        Rcode::ServerFailure => ("SRV_ERR", "the server failed and cannot process names"),
+        Rcode::NameError => ("NAM_ERR", "the server knows no such name"),
+        Rcode::Unsupported => ("IMP_ERR", "the server does not support this request"),
+        Rcode::Refused => ("RFS_ERR", "the server refuses this by its policy"),
+        Rcode::Active => ("ACT_ERR", "another node owns the name"),
+        Rcode::Conflict => ("CFT_ERR", "the name is in conflict: more than one node holds it"),
+        Rcode::Unknown(_) => ("unknown", "no documented meaning"),
     }
 }
 
@@ -451,4 +365,9 @@ pub fn node_letter(node_type: NodeType) -> char {
 
 pub(super) fn duration(length: SimDuration) -> Duration {
     Duration::from_nanos(length.nanos())
+}
+
+/// How long it is until then, unless the time is up.
+pub(super) fn left_until(end: Instant) -> Option<Duration> {
+    end.checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
 }

@@ -6,7 +6,7 @@
 //! that began after is reported, because it decides which bytes the database's file ends up with.
 
 use super::restore::sync_names;
-use super::store_file::StoreFile;
+use super::store_file::{StoreFile, backup_part};
 use crate::base::Outbox;
 use crate::wins::{Backup, Checkpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 use mio::Waker;
@@ -40,12 +40,12 @@ pub(super) type BackedUp = Result<usize, String>;
 /// The thread, and the groups on their way.
 #[derive(Debug)]
 pub(super) struct Committer {
-    work: Option<SyncSender<Order>>,
+    work: SyncSender<Order>,
     done: Receiver<(Group, Outcome)>,
     backed_up: Receiver<BackedUp>,
     /// Backups that were asked for and have not been told of.
     backups: usize,
-    thread: Option<JoinHandle<Result<(), StoreError>>>,
+    thread: JoinHandle<Result<(), StoreError>>,
     /// Gathers the next commit.
     gathering: Group,
     /// Empty, to be filled next.
@@ -91,7 +91,6 @@ impl Committer {
             }
             writer.close()
         })?;
-        let (work, thread) = (Some(work), Some(thread));
         let (gathering, spare) = (Group::default(), Some(Group::default()));
         Ok(Committer { work, done, backed_up, backups: 0, thread, gathering, spare })
     }
@@ -114,59 +113,39 @@ impl Committer {
     pub(super) fn begin(&mut self) {
         let next = self.spare.take().unwrap_or_default();
         let group = std::mem::replace(&mut self.gathering, next);
-        if let Some(work) = &self.work {
-            // Never full: the caller waits for the report before it hands over again.
-            let _ = work.try_send(Order::Commit(group));
-        }
+        // Never full: the caller waits for the report before it hands over again.
+        let _ = self.work.try_send(Order::Commit(group));
     }
 
     /// Asks for a copy of everything committed so far. False when one cannot be begun now.
     pub(super) fn back_up(&mut self, path: PathBuf) -> bool {
-        let begun =
-            self.work.as_ref().is_some_and(|work| work.try_send(Order::Backup(path)).is_ok());
+        let begun = self.work.try_send(Order::Backup(path)).is_ok();
         self.backups += usize::from(begun);
         begun
     }
 
     /// What the next backup came to, if it has ended; waits for it if asked to, and if there is one.
     pub(super) fn backed_up(&mut self, wait: bool) -> Option<BackedUp> {
-        let made = match wait && self.backups > 0 {
-            true => self.backed_up.recv().ok(),
-            false => self.backed_up.try_recv().ok(),
-        };
+        let made = receive(&self.backed_up, wait && self.backups > 0).and_then(Result::ok);
         self.backups -= usize::from(made.is_some());
         made
     }
 
-    /// The outcome of the commit under way, if it is there.
-    pub(super) fn finished(&mut self) -> Option<Outcome> {
-        match self.done.try_recv() {
-            Ok((group, outcome)) => {
-                self.spare = Some(group);
-                Some(outcome)
-            }
-            Err(TryRecvError::Empty) => None,
-            Err(TryRecvError::Disconnected) => Some(Err(gone())),
-        }
-    }
-
-    /// Waits for the outcome of the commit under way.
-    pub(super) fn wait(&mut self) -> Outcome {
-        let (group, outcome) = self.done.recv().map_err(|_| gone())?;
-        self.spare = Some(group);
-        outcome
+    /// The outcome of the commit under way, if it is there; waits for it if asked to.
+    pub(super) fn finished(&mut self, wait: bool) -> Option<Outcome> {
+        Some(receive(&self.done, wait)?.and_then(|(group, outcome)| {
+            self.spare = Some(group);
+            outcome
+        }))
     }
 
     /// Ends the thread and closes the database: its file is then complete by itself.
     ///
     /// # Errors
     /// The disk is full or failed; nothing that was durable is lost.
-    pub(super) fn close(mut self) -> Result<(), StoreError> {
-        self.work = None;
-        match self.thread.take() {
-            Some(thread) => thread.join().unwrap_or_else(|_| Err(gone())),
-            None => Ok(()),
-        }
+    pub(super) fn close(self) -> Result<(), StoreError> {
+        drop(self.work);
+        self.thread.join().unwrap_or_else(|_| Err(gone()))
     }
 }
 
@@ -214,16 +193,9 @@ impl Writer {
     /// Takes note of a checkpoint that is done, waiting for it if need be.
     fn settle(&mut self, wait: bool) -> Result<(), StoreError> {
         let Some(moving) = &self.moving else { return Ok(()) };
-        let received = match wait {
-            true => moving.recv().map_err(|_| gone())?,
-            false => match moving.try_recv() {
-                Ok(received) => received,
-                Err(TryRecvError::Empty) => return Ok(()),
-                Err(TryRecvError::Disconnected) => return Err(gone()),
-            },
-        };
+        let Some(received) = receive(moving, wait) else { return Ok(()) };
+        let (checkpoint, outcome) = received?;
         self.moving = None;
-        let (checkpoint, outcome) = received;
         outcome?;
         self.store.end_checkpoint(checkpoint);
         Ok(())
@@ -233,13 +205,6 @@ impl Writer {
         self.settle(true)?;
         self.store.close()
     }
-}
-
-/// Where a backup is written before it takes its place.
-pub fn backup_part(path: &Path) -> PathBuf {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(".new");
-    PathBuf::from(beside)
 }
 
 /// Makes sure that a backup can be written in this place: the first one may be due in a day, and nobody would
@@ -267,6 +232,14 @@ fn write_backup(backup: Backup, path: &Path) -> BackedUp {
 
 fn gone() -> StoreError {
     StoreError::Io("the thread that writes it has ended".into())
+}
+
+/// What another thread tells; `None` if it has not yet, and is not waited for.
+fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
+    match if wait { from.recv().map_err(Into::into) } else { from.try_recv() } {
+        Err(TryRecvError::Empty) => None,
+        told => Some(told.map_err(|_| gone())),
+    }
 }
 
 #[cfg(test)]

@@ -72,14 +72,8 @@ impl Counters {
     /// Counts what the server observed.
     pub fn observe(&mut self, observation: &Observation, now: SimTime) {
         match *observation {
-            Observation::Answered { request, positive, .. } => {
-                let requests = self.of(request);
-                if positive {
-                    requests.ok += 1;
-                } else {
-                    requests.failed += 1;
-                }
-            }
+            Observation::Answered { request, positive: true, .. } => self.of(request).ok += 1,
+            Observation::Answered { request, .. } => self.of(request).failed += 1,
             Observation::Dropped { request, .. } => self.of(request).dropped += 1,
             Observation::BurstAnswered { .. } => self.burst += 1,
             Observation::ChallengeBegan { .. } => self.challenges += 1,
@@ -109,21 +103,4 @@ impl Counters {
     pub fn replication_lag_s(&self, now: SimTime) -> Option<u64> {
         self.caught_up.values().map(|&at| now.since(at).secs()).max()
     }
-}
-
-/// What stands beside the counters in the line that shows them.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Standing {
-    /// Time since the start.
-    pub now: SimTime,
-    /// Records of all states.
-    pub records: usize,
-    /// Streams open.
-    pub streams: usize,
-    /// Associations with partners.
-    pub associations: usize,
-    /// Challenges under way.
-    pub challenging: usize,
-    /// Answers that wait for the disk.
-    pub waiting: usize,
 }

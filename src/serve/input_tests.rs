@@ -285,13 +285,12 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
             true => (None, input),
             false => (Some(datagram(&written)), datagram(&bytes)),
         };
-        recorder.input(told.as_ref().unwrap_or(&done), now);
         let step = (
             matches!(done, HostInput::Commit),
             matches!(done, HostInput::Durable { checkpoint: true, .. }),
         );
         feed(&mut host, done, now, &mut disk);
-        recorder.done(host.digest());
+        recorder.input(&told.unwrap_or(done), now, host.digest());
         if step.0 {
             std::mem::take(&mut disk.0).iter().for_each(|out| store.apply_all(out));
             store.commit().expect("a commit");
@@ -358,7 +357,7 @@ fn every_changed_byte_of_a_recording_is_noticed() {
         let mut changed = whole.clone();
         changed[at] ^= 1;
         std::fs::write(&path, &changed).expect("written");
-        let replayed = Recording::read(&path).map_err(Into::into).and_then(replay);
+        let replayed = Recording::read(&path).and_then(replay);
         let same = replayed.is_ok_and(|replayed| replayed.verdict == ReplayVerdict::Same);
         assert!(!same, "byte {at} of {}", whole.len());
     }

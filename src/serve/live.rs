@@ -6,27 +6,26 @@
 //! meanwhile goes with the next. Answers of a strict server wait in the host for their commit.
 
 use super::clock::Clock;
-use super::commit::{Committer, Outcome, try_backup_place};
-use super::counters::{Counters, Standing};
+use super::commit::{Committer, try_backup_place};
+use super::counters::Counters;
 use super::flood::FloodGate;
 use super::hook::Hook;
-use super::input::{HostInput, feed, served_host};
+use super::input::{HostInput, served_host};
 use super::log::{self, EventLog, Limited};
 use super::opening::{Asked, finish_recording, is_imported, open_store, read_statics, wait_for};
 use super::options::{LiveOptions, ServeError};
 use super::outside::Outside;
 use super::record::Recorder;
-use super::settings::{Settings, SettingsError};
+use super::settings::Settings;
 use super::sockets;
-use super::streams::{ReadOutcome, StreamNews, StreamTable};
+use super::streams::StreamTable;
 use crate::base::{Now, SimDuration, SimTime};
 use crate::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
-use crate::wins::{About, CommitMode, VERSION_RESERVE, WinsEvent, WinsServer};
+use crate::wins::{About, VERSION_RESERVE, WinsEvent, WinsServer};
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, SocketAddrV4};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -54,7 +53,11 @@ const GOODBYE: Duration = Duration::from_millis(200);
 /// # Errors
 /// See [`ServeError`]. A database that cannot be written ends the service (Q134958).
 pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
-    let mut live = Live::start(options)?;
+    let mut options = options.clone();
+    if options.backup.is_none() {
+        options.settings.backup_every_ns = None;
+    }
+    let mut live = Live::start(&options)?;
     let outcome = live.run();
     live.finish(outcome)
 }
@@ -70,14 +73,10 @@ struct Live {
     gate: FloodGate,
     flood_log: Limited,
     stream_log: Limited,
-    store: PathBuf,
-    recorder: Option<(PathBuf, Recorder)>,
+    options: LiveOptions,
     /// Why there is no whole recording, and no backup of the latest state.
     recording_failed: Option<ServeError>,
     backup_failed: Option<ServeError>,
-    backup: Option<PathBuf>,
-    strict: bool,
-    counters_every: Option<SimDuration>,
     next_counters: SimTime,
     next_housekeeping: SimTime,
     /// When a lazy commit is due.
@@ -98,10 +97,10 @@ impl Live {
         settings.code_page.make_current();
         let config = settings.config().map_err(ServeError::Settings)?;
         let statics = read_statics(&options.statics)?;
-        let mut socket =
-            sockets::name_socket(SocketAddrV4::new(settings.listen, settings.name_port))?;
-        let at = SocketAddrV4::new(settings.listen, settings.replication_port);
-        let mut listener = sockets::replication_socket(at)?;
+        let [names, partners] = [settings.name_port, settings.replication_port]
+            .map(|port| SocketAddrV4::new(settings.listen, port));
+        let mut socket = sockets::name_socket(names).map_err(ServeError::Socket)?;
+        let mut listener = sockets::replication_socket(partners).map_err(ServeError::Socket)?;
         let hook = options.on_change.as_deref().map(Hook::start).transpose().map_err(|error| {
             ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
         })?;
@@ -111,11 +110,9 @@ impl Live {
         let (store, recorder) = open_store(options, &config)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
-        let profile = &config.profile;
-        let (version, strict) = (profile.version, profile.commit == CommitMode::Strict);
-        let host = served_host(settings, config, loaded).map_err(|source| {
-            ServeError::Settings(vec![SettingsError::Name { option: "--name", source }])
-        })?;
+        let version = config.profile.version;
+        let host = served_host(settings, config, loaded)
+            .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
         let machine = |what| move |error| ServeError::Machine(what, error);
         let (poll, asked) = wait_for(&mut socket, &mut listener)
             .map_err(machine("the machine gives no event queue"))?;
@@ -133,6 +130,7 @@ impl Live {
             scratch: Scratch::default(),
             streams: StreamTable::new(registry, FIRST_STREAM),
             committer,
+            recorder,
             counters: Counters::default(),
             events: EventLog::new(version),
             backup_due: false,
@@ -152,13 +150,9 @@ impl Live {
             gate: FloodGate::new(limit.unwrap_or(super::flood::RATE), limit.is_some()),
             flood_log: Limited::default(),
             stream_log: Limited::default(),
-            store: options.store.clone(),
-            recorder,
+            options: options.clone(),
             recording_failed: None,
             backup_failed: None,
-            backup: options.backup.clone(),
-            strict,
-            counters_every: options.counters_every,
             next_counters: now.time + options.counters_every.unwrap_or(SimDuration::MAX),
             next_housekeeping: now.time + HOUSEKEEPING,
             lazy_due: None,
@@ -168,7 +162,7 @@ impl Live {
             datagram: vec![0; DATAGRAM_BYTES].into(),
             chunk: vec![0; STREAM_BYTES].into(),
         };
-        if live.recorder.is_some() {
+        if live.outside.recorder.is_some() {
             live.host.keep_digest();
         }
         live.begin(settings, statics)?;
@@ -182,10 +176,9 @@ impl Live {
         self.commit_and_wait()?;
         self.input(HostInput::Boot);
         for text in statics {
-            if is_imported(&text, self.served().core()) {
-                continue;
+            if !is_imported(&text, self.served().core()) {
+                self.input(HostInput::Statics { text: &text });
             }
-            self.input(HostInput::Statics { text: &text });
         }
         self.commit_and_wait()?;
         let (name, listen) = (&settings.name, settings.listen);
@@ -193,11 +186,11 @@ impl Live {
         tracing::info!(
             records = self.served().core().names.len(),
             profile = settings.profile,
-            commit = if self.strict { "strict" } else { "lazy" },
+            commit = if settings.strict { "strict" } else { "lazy" },
             "serving as {name} at {listen}, UDP port {names} and TCP port {replication}"
         );
         let least = self.served().core().profile.update_count_min;
-        if let Some(count) = settings.push_after.filter(|&count| count < least) {
+        if let Some(count) = settings.push_after.0.filter(|&count| count < least) {
             tracing::warn!("--push-after {count} counts as {least}, the least of this version");
         }
         self.warn_of_statics(settings);
@@ -209,9 +202,7 @@ impl Live {
         }
         Ok(())
     }
-}
 
-impl Live {
     /// The server, which stays from the start to the end.
     fn served(&self) -> &WinsServer {
         self.host.wins().expect("it was installed at the start and nothing removes it")
@@ -270,7 +261,7 @@ impl Live {
     }
 
     fn turn(&mut self) -> Result<(), ServeError> {
-        self.disk()?;
+        self.disk(false)?;
         self.datagrams();
         self.stream_news();
         self.connections();
@@ -282,7 +273,7 @@ impl Live {
         if self.outside.now.time >= self.next_housekeeping {
             self.housekeeping();
         }
-        self.disk()?;
+        self.disk(false)?;
         self.commit_soon();
         self.back_up(false);
         if self.asked.counters.swap(false, Ordering::Relaxed) {
@@ -298,8 +289,8 @@ impl Live {
     }
 
     fn input(&mut self, input: HostInput<'_>) {
-        let now = self.tick();
-        record_and_feed(&mut self.host, &mut self.outside, &mut self.recorder, input, now);
+        self.tick();
+        self.outside.give(&mut self.host, input);
     }
 
     /// How long to wait when nothing comes.
@@ -307,10 +298,8 @@ impl Live {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
             return Some(Duration::ZERO);
         }
-        let mut at = self.next_housekeeping;
-        for deadline in [self.host.next_deadline(), self.lazy_due].into_iter().flatten() {
-            at = at.min(deadline);
-        }
+        let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
+        let at = deadlines.fold(self.next_housekeeping, SimTime::min);
         Some(Duration::from_nanos(at.since(self.tick().time).0))
     }
 
@@ -335,7 +324,7 @@ impl Live {
                 continue;
             }
             let input = HostInput::Datagram { from, bytes: &self.datagram[..length] };
-            record_and_feed(&mut self.host, &mut self.outside, &mut self.recorder, input, now);
+            self.outside.give(&mut self.host, input);
         }
     }
 
@@ -374,29 +363,15 @@ impl Live {
     }
 
     fn read_streams(&mut self) {
-        for slot in std::mem::take(&mut self.ready) {
-            let mut reads = 0;
-            loop {
-                if reads == STREAM_READS {
-                    self.ready.push(slot);
-                    break;
-                }
-                reads += 1;
+        'streams: for slot in std::mem::take(&mut self.ready) {
+            for _ in 0..STREAM_READS {
                 let now = self.tick();
-                match self.outside.streams.read(slot, &mut self.chunk, now.time) {
-                    ReadOutcome::Nothing => break,
-                    ReadOutcome::Bytes(stream, length) => {
-                        let input = HostInput::StreamData { stream, bytes: &self.chunk[..length] };
-                        record_and_feed(
-                            &mut self.host,
-                            &mut self.outside,
-                            &mut self.recorder,
-                            input,
-                            now,
-                        );
-                    }
-                }
+                let read = self.outside.streams.read(slot, &mut self.chunk, now.time);
+                let Some((stream, length)) = read else { continue 'streams };
+                let input = HostInput::StreamData { stream, bytes: &self.chunk[..length] };
+                self.outside.give(&mut self.host, input);
             }
+            self.ready.push(slot);
         }
         self.stream_news();
     }
@@ -405,11 +380,7 @@ impl Live {
     fn stream_news(&mut self) {
         while !self.outside.streams.news.is_empty() {
             for news in std::mem::take(&mut self.outside.streams.news) {
-                self.input(match news {
-                    StreamNews::Connected(stream) => HostInput::StreamConnected { stream },
-                    StreamNews::Refused(stream) => HostInput::StreamRefused { stream },
-                    StreamNews::Closed(stream) => HostInput::StreamClosed { stream },
-                });
+                self.input(news);
             }
         }
     }
@@ -427,7 +398,7 @@ impl Live {
         }
         self.stream_news();
         self.look_after_recording();
-        if let Some(every) = self.counters_every
+        if let Some(every) = self.options.counters_every
             && now >= self.next_counters
         {
             self.next_counters = now + every;
@@ -437,8 +408,7 @@ impl Live {
 
     /// A recording that cannot be written ends; the service goes on.
     fn look_after_recording(&mut self) {
-        if let Some((path, recorder)) = &self.recorder
-            && let Some(error) = recorder.error()
+        if let Some(Recorder { path, failed: Some(error), .. }) = &self.outside.recorder
             && self.recording_failed.is_none()
         {
             let same = io::Error::new(error.kind(), error.to_string());
@@ -448,48 +418,40 @@ impl Live {
     }
 
     fn show_counters(&self) {
-        let wins = self.served();
-        let standing = Standing {
-            now: self.outside.now.time,
-            records: wins.core().names.len(),
-            streams: self.outside.streams.len(),
-            associations: wins.replication().associations(),
-            challenging: wins.challenges_under_way(),
-            waiting: self.host.answers_waiting(),
-        };
-        log::counters(&self.outside.counters, &standing);
+        let Outside { counters, streams, now, .. } = &self.outside;
+        log::counters(
+            counters,
+            self.served(),
+            streams.len(),
+            self.host.answers_waiting(),
+            now.time,
+        );
     }
 }
 
 /// The database.
 impl Live {
-    /// Takes note of a commit that is done.
-    fn disk(&mut self) -> Result<(), ServeError> {
+    /// Takes note of a commit that is done, waiting for it if asked to.
+    fn disk(&mut self, wait: bool) -> Result<(), ServeError> {
         if !self.host.is_committing() {
             return Ok(());
         }
-        match self.outside.committer.finished() {
+        match self.outside.committer.finished(wait) {
             None => Ok(()),
-            Some(outcome) => self.committed(outcome),
-        }
-    }
-
-    fn committed(&mut self, outcome: Outcome) -> Result<(), ServeError> {
-        match outcome {
-            Ok(checkpoint) => {
+            Some(Ok(checkpoint)) => {
                 self.outside.counters.commits += 1;
                 // The disk writes what has gathered while the answers leave.
-                let next = self.strict && self.host.is_dirty();
+                let next = self.options.settings.strict && self.host.is_dirty();
                 if next {
                     self.outside.committer.begin();
                 }
                 self.input(HostInput::Durable { checkpoint, next });
                 Ok(())
             }
-            Err(error) => {
+            Some(Err(error)) => {
                 let now = self.outside.now.time;
                 self.outside.events.write(WinsEvent::DatabaseError, About::SERVER, now);
-                Err(ServeError::Store(self.store.clone(), error))
+                Err(ServeError::Store(self.options.store.clone(), error))
             }
         }
     }
@@ -501,7 +463,7 @@ impl Live {
             return;
         }
         let short = self.served().core().versions_available() <= VERSION_RESERVE / 2;
-        if !self.strict && !short && !self.outside.backup_due {
+        if !self.options.settings.strict && !short && !self.outside.backup_due {
             let due = *self.lazy_due.get_or_insert(self.outside.now.time + LAZY_COMMIT_INTERVAL);
             if self.outside.now.time < due {
                 return;
@@ -515,11 +477,11 @@ impl Live {
     fn back_up(&mut self, wait: bool) {
         let durable = !self.host.is_dirty() && !self.host.is_committing();
         let begins = self.outside.backup_due && durable;
-        if begins && let Some(path) = &self.backup {
+        if begins && let Some(path) = &self.options.backup {
             self.outside.backup_due = !self.outside.committer.back_up(path.clone());
         }
         while let Some(made) = self.outside.committer.backed_up(wait) {
-            let path = self.backup.clone().unwrap_or_default();
+            let path = self.options.backup.clone().unwrap_or_default();
             let ok = made.is_ok();
             match &made {
                 Ok(records) => tracing::info!(records, "backup in {}", path.display()),
@@ -539,8 +501,7 @@ impl Live {
     fn commit_and_wait(&mut self) -> Result<(), ServeError> {
         loop {
             if self.host.is_committing() {
-                let outcome = self.outside.committer.wait();
-                self.committed(outcome)?;
+                self.disk(true)?;
             } else if self.host.is_dirty() {
                 self.commit();
             } else {
@@ -568,11 +529,13 @@ impl Live {
             hook.finish();
         }
         let closed = self.outside.committer.close();
-        let outcome =
-            outcome.and(closed.map_err(|error| ServeError::Store(self.store.clone(), error)));
+        let outcome = outcome
+            .and(closed.map_err(|error| ServeError::Store(self.options.store.clone(), error)));
         let recorded = match (self.recording_failed, &outcome) {
             (Some(error), _) => Err(error),
-            (None, Ok(())) => finish_recording(self.recorder, self.host.digest(), &self.store),
+            (None, Ok(())) => {
+                finish_recording(self.outside.recorder, self.host.digest(), &self.options.store)
+            }
             (None, Err(_)) => Ok(()),
         };
         match &outcome {
@@ -597,24 +560,6 @@ impl Live {
                     self.outside.streams.writable(slot, self.outside.now.time);
                 }
             }
-        }
-    }
-}
-
-/// Gives an input to the host and, if there is one, to the recording.
-fn record_and_feed(
-    host: &mut NameHost,
-    outside: &mut Outside,
-    recorder: &mut Option<(PathBuf, Recorder)>,
-    input: HostInput<'_>,
-    now: Now,
-) {
-    match recorder {
-        None => feed(host, input, now, outside),
-        Some((_, recorder)) => {
-            recorder.input(&input, now);
-            feed(host, input, now, outside);
-            recorder.done(host.digest());
         }
     }
 }

@@ -1,9 +1,10 @@
 //! The log: one line an event, as text or JSON, on standard error, and never so many that the log is the
 //! flood.
 
-use super::counters::{Counters, Standing};
+use super::counters::Counters;
 use crate::base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
-use crate::wins::{About, WinsEvent, WinsVersion};
+use crate::wins::{About, WinsEvent, WinsServer, WinsVersion};
+use clap::ValueEnum;
 use std::collections::BTreeMap;
 use tracing::field::display;
 use tracing::level_filters::LevelFilter;
@@ -17,33 +18,21 @@ const EVERY: SimDuration = SimDuration::from_secs(1);
 const COUNTERS: &str = "counters";
 
 /// How the log is written.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum LogFormat {
-    /// A line for people.
-    #[default]
+    /// Lines for people.
     Text,
-    /// A JSON object a line.
+    /// One JSON object a line.
     Json,
 }
 
-/// How much is logged.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub enum LogLevel {
-    /// Warnings and errors.
-    Quiet,
-    /// What an administrator wants to know.
-    #[default]
-    Normal,
-    /// Every change of a record as well.
-    Verbose,
-}
-
-/// Sends the log to standard error. Later calls in one program change nothing.
-pub fn start(format: LogFormat, level: LogLevel) {
-    let level = match level {
-        LogLevel::Quiet => LevelFilter::WARN,
-        LogLevel::Normal => LevelFilter::INFO,
-        LogLevel::Verbose => LevelFilter::DEBUG,
+/// Sends the log to standard error: what an administrator wants to know; if `quiet` only warnings and errors,
+/// if `verbose` every change of a record as well. Later calls in one program change nothing.
+pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
+    let level = match (quiet, verbose) {
+        (true, _) => LevelFilter::WARN,
+        (_, true) => LevelFilter::DEBUG,
+        _ => LevelFilter::INFO,
     };
     let wanted = Targets::new().with_default(level).with_target(COUNTERS, LevelFilter::INFO);
     let lines = tracing_subscriber::fmt::layer();
@@ -122,13 +111,19 @@ impl EventLog {
     }
 }
 
-/// One line with everything counted so far.
-pub(super) fn counters(c: &Counters, s: &Standing) {
-    let lag = c.replication_lag_s(s.now);
+/// One line with everything counted so far, the open `streams`, and the answers `waiting` for the disk.
+pub(super) fn counters(
+    c: &Counters,
+    wins: &WinsServer,
+    streams: usize,
+    waiting: usize,
+    now: SimTime,
+) {
+    let lag = c.replication_lag_s(now);
     tracing::info!(
         target: "counters",
-        uptime_s = s.now.since(SimTime::ZERO).secs(),
-        records = s.records,
+        uptime_s = now.since(SimTime::ZERO).secs(),
+        records = wins.core().names.len(),
         registrations = c.registrations.ok,
         registrations_failed = c.registrations.failed,
         registrations_dropped = c.registrations.dropped,
@@ -143,13 +138,13 @@ pub(super) fn counters(c: &Counters, s: &Standing) {
         burst = c.burst,
         challenges = c.challenges,
         challenges_held = c.challenges_held,
-        challenging = s.challenging,
+        challenging = wins.challenges_under_way(),
         conflicts = c.conflicts,
         replicas = c.replicas,
         replication_lag_s = lag,
         scavenged = c.scavenged,
-        streams = s.streams,
-        associations = s.associations,
+        streams,
+        associations = wins.replication().associations(),
         streams_accepted = c.accepted,
         streams_opened = c.opened,
         streams_turned_away = c.turned_away,
@@ -159,7 +154,7 @@ pub(super) fn counters(c: &Counters, s: &Standing) {
         send_failures = c.send_failures,
         malformed = c.malformed,
         flood_drops = c.flood_drops,
-        answers_waiting = s.waiting,
+        answers_waiting = waiting,
         commits = c.commits,
         hooks_lost = c.hooks_lost,
         "counters"

@@ -42,18 +42,13 @@ mod sockets;
 mod store_file;
 mod streams;
 
-pub use commit::backup_part;
-pub use counters::{Counters, Requests, Standing};
-pub use flood::RATE as FLOOD_RATE;
+pub use clock::time_of_day;
 pub use input::{HostInput, feed, served_host};
 pub use live::serve;
-pub use log::{LogFormat, LogLevel, start as start_log};
+pub use log::{LogFormat, start as start_log};
 pub use options::{LiveOptions, ServeError};
-pub use record::{
-    End, Entry, Header, Recorder, Recording, RecordingError, config_digest, recording_begins,
-};
-pub use replay::{Difference, ReplayError, ReplayVerdict, Replayed, replay};
-pub use restore::{restore, sync_names};
-pub use settings::{BURST_QUEUE, Settings, SettingsError, version_named};
-pub use sockets::SocketError;
-pub use store_file::{StoreFile, journal_path};
+pub use record::{Recording, RecordingError, recording_begins};
+pub use replay::{Difference, ReplayVerdict, Replayed, replay};
+pub use restore::restore;
+pub use settings::{CountOrNever, Settings};
+pub use store_file::{StoreFile, backup_part, folder_of, journal_path};

@@ -54,11 +54,10 @@ impl Asked {
 }
 
 /// The database, and a recording that begins with it.
-#[allow(clippy::type_complexity)]
 pub(super) fn open_store(
     options: &LiveOptions,
     config: &WinsConfig,
-) -> Result<(WinsStore, Option<(PathBuf, Recorder)>), ServeError> {
+) -> Result<(WinsStore, Option<Recorder>), ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let file = StoreFile::open(&options.store).map_err(store_error)?;
     let beside = journal_path(&options.store);
@@ -68,17 +67,13 @@ pub(super) fn open_store(
     sync_names(&options.store).map_err(|error| store_error(StoreError::Io(error.to_string())))?;
     let record = |path: &PathBuf| {
         Recorder::create(path, &options.settings, config, &file, &journal)
-            .map(|recorder| (path.clone(), recorder))
             .map_err(|error| ServeError::Record(path.clone(), error))
     };
     let recorder = options.record.as_ref().map(record).transpose()?;
     let store_options = options.settings.store_options();
     match WinsStore::open_journaled(file.clone(), journal, &store_options) {
         Ok(store) => Ok((store, recorder)),
-        Err(StoreError::Damaged(why)) => {
-            let store = open_backup(options, why, &file)?;
-            Ok((store, recorder))
-        }
+        Err(StoreError::Damaged(why)) => Ok((open_backup(options, why, &file)?, recorder)),
         Err(error) => {
             if error.is_foreign() && !had_journal {
                 let _ = std::fs::remove_file(beside); // empty, and beside somebody else's file
@@ -117,11 +112,12 @@ fn open_backup(
 
 /// Ends a recording with the digest of the closed database.
 pub(super) fn finish_recording(
-    recorder: Option<(PathBuf, Recorder)>,
+    recorder: Option<Recorder>,
     digest: u64,
     store: &Path,
 ) -> Result<(), ServeError> {
-    let Some((path, recorder)) = recorder else { return Ok(()) };
+    let Some(recorder) = recorder else { return Ok(()) };
+    let path = recorder.path.clone();
     let finished = StoreFile::read_only(store)
         .and_then(|file| file.digest())
         .and_then(|(length, stored)| recorder.finish(digest, length, stored));

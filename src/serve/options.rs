@@ -1,46 +1,78 @@
 //! What a live server is started with, and why it may not start.
 
-use super::settings::{Settings, SettingsError};
-use super::sockets::SocketError;
+use super::flood::RATE;
+use super::log::LogFormat;
+use super::settings::Settings;
 use crate::base::SimDuration;
+use crate::scenario::parse_duration;
 use crate::wins::StoreError;
+use clap::Args;
 use std::io;
 use std::path::PathBuf;
 use thiserror::Error;
 
-/// What a live server needs beside its settings.
-#[derive(Clone, Debug)]
+/// What a live server needs beside its settings: the other options of `winstorm serve wins`. The help has
+/// each file beside the setting that it belongs to, whose place `display_order` is.
+#[derive(Clone, Debug, Args)]
 pub struct LiveOptions {
     /// How the machines behave.
+    #[command(flatten)]
     pub settings: Settings,
-    /// The database's file.
+    /// The database's file; made if there is none.
+    #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
-    /// Where copies of the database go, as often as the settings say; not together with a recording.
-    pub backup: Option<PathBuf>,
-    /// LMHOSTS files with static mappings.
+    /// An LMHOSTS file with static mappings; may be given several times.
+    #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
     pub statics: Vec<PathBuf>,
-    /// Time between lines of counters; `None` shows them on SIGUSR1 only.
-    pub counters_every: Option<SimDuration>,
-    /// A program run for every name added, refreshed or deleted.
+    /// Copy the database into this file, every so often and at the end.
+    #[arg(long, value_name = "FILE", conflicts_with = "record", display_order = 13)]
+    pub backup: Option<PathBuf>,
+    /// Do not serve: copy what is intact in a damaged database into this new file.
+    #[arg(long, value_name = "NEWFILE", display_order = 13)]
+    pub salvage: Option<PathBuf>,
+    /// A program to run for every name added, refreshed or deleted: PROGRAM OPERATION NAME TYPE TTL IP..
+    #[arg(long, value_name = "PROGRAM", display_order = 14)]
     pub on_change: Option<PathBuf>,
-    /// A file for every input.
+    /// Write every input to this file, for `winstorm replay`.
+    #[arg(long, value_name = "FILE", display_order = 14)]
     pub record: Option<PathBuf>,
-    /// Requests a second from one address; `None` is the usual limit, which spares this machine's programs.
+    /// Requests a second that one address may send; 0 is no limit. Programs on this machine are limited
+    /// only when this is given.
+    #[arg(long, value_name = "N", help = flood_help())]
     pub flood_limit: Option<u32>,
+    /// How the log is written to standard error.
+    #[arg(long, value_enum, default_value_t = LogFormat::Text)]
+    pub log: LogFormat,
+    /// Log warnings and errors only.
+    #[arg(long, conflicts_with = "verbose")]
+    pub quiet: bool,
+    /// Log every change of a record.
+    #[arg(long)]
+    pub verbose: bool,
+    /// Show counters this often; SIGUSR1 shows them at once.
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub counters_every: Option<SimDuration>,
+}
+
+fn flood_help() -> String {
+    format!(
+        "Requests a second that one address may send, 0 for no limit [default: {RATE}, and no \
+         limit for programs on this machine]"
+    )
 }
 
 /// Why a server did not start, or had to stop.
 #[derive(Debug, Error)]
 pub enum ServeError {
     /// The settings do not hold together.
-    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\nerror: "))]
-    Settings(Vec<SettingsError>),
+    #[error("{}", .0.join("\nerror: "))]
+    Settings(Vec<String>),
     /// A file of static mappings cannot be imported.
     #[error("--static {file}: {why}", file = .0.display(), why = .1)]
     Statics(PathBuf, String),
-    /// A socket.
-    #[error(transparent)]
-    Socket(#[from] SocketError),
+    /// A socket cannot be had: why, and how to proceed.
+    #[error("{0}")]
+    Socket(String),
     /// The database.
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),

@@ -4,10 +4,12 @@
 use super::commit::Committer;
 use super::counters::Counters;
 use super::hook::{Change, Hook};
+use super::input::{HostInput, feed};
 use super::log::{EventLog, Limited};
+use super::record::Recorder;
 use super::streams::StreamTable;
 use crate::base::{Now, Outbox};
-use crate::nameserver::{Effects, Scratch, Turned, is_request};
+use crate::nameserver::{Effects, NameHost, Scratch, Turned, is_request};
 use crate::nbt::NbtOutput;
 use crate::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
@@ -28,6 +30,7 @@ pub(super) struct Outside {
     pub(super) scratch: Scratch,
     pub(super) streams: StreamTable,
     pub(super) committer: Committer,
+    pub(super) recorder: Option<Recorder>,
     pub(super) counters: Counters,
     pub(super) events: EventLog,
     /// A backup is due, as soon as everything stored so far is durable.
@@ -42,6 +45,14 @@ pub(super) struct Outside {
 }
 
 impl Outside {
+    /// Gives an input to the host and, if there is one, to the recording.
+    pub(super) fn give(&mut self, host: &mut NameHost, input: HostInput<'_>) {
+        feed(host, input, self.now, self);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.input(&input, self.now, host.digest());
+        }
+    }
+
     /// Queues a change for the program, if it is one.
     fn tell_hook(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>) {
         let change = match *op {

@@ -24,11 +24,11 @@ use super::input::HostInput;
 use super::settings::Settings;
 use super::store_file::{StoreFile, digest_of};
 use crate::base::{Digest, Now, SimTime};
-use crate::wins::WinsConfig;
+use crate::wins::{StoreError, WinsConfig};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
@@ -86,7 +86,7 @@ pub struct End {
     pub store: u64,
 }
 
-/// Why a recording cannot be read.
+/// Why a recording cannot be read, or replayed.
 #[derive(Debug, Error)]
 pub enum RecordingError {
     /// Reading failed.
@@ -111,6 +111,9 @@ pub enum RecordingError {
     /// The settings in it are refused.
     #[error("the recording's settings: {0}")]
     Settings(String),
+    /// Its database cannot be opened.
+    #[error("the recording's database: {0}")]
+    Store(#[from] StoreError),
 }
 
 /// A digest of a configuration: another program may make another one of the same settings.
@@ -125,17 +128,33 @@ pub fn recording_begins(start: &[u8]) -> bool {
     start.starts_with(MAGIC)
 }
 
-/// Writes a recording.
-#[derive(Debug)]
-pub struct Recorder {
-    file: File,
-    buffer: Vec<u8>,
+/// How far a recording has come, for who writes it and who reads it alike.
+#[derive(Debug, Default)]
+struct SoFar {
     check: Digest,
     inputs: u64,
     time: SimTime,
     /// Wall time minus time.
     offset: i64,
-    failed: Option<io::Error>,
+}
+
+impl SoFar {
+    /// The check that stands after these further bytes.
+    fn check(&mut self, entry: &[u8]) -> u32 {
+        self.check.fold_bytes(entry);
+        self.check.value() as u32
+    }
+}
+
+/// Writes a recording.
+#[derive(Debug)]
+pub struct Recorder {
+    pub(super) path: PathBuf,
+    file: File,
+    buffer: Vec<u8>,
+    so_far: SoFar,
+    /// The error that ended the recording: what comes after it is not written.
+    pub(super) failed: Option<io::Error>,
 }
 
 impl Recorder {
@@ -168,38 +187,27 @@ impl Recorder {
             file.write_all(&length.to_le_bytes())?;
             content.read_all(|bytes| file.write_all(bytes))?;
         }
-        Ok(Recorder {
-            file,
-            buffer: Vec::with_capacity(BUFFER_BYTES + 4096),
-            check: Digest::default(),
-            inputs: 0,
-            time: SimTime::ZERO,
-            offset: 0,
-            failed: None,
-        })
+        let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
+        Ok(Recorder { path: path.into(), file, buffer, so_far: SoFar::default(), failed: None })
     }
 
-    /// Writes an input down; [`Recorder::done`] must follow when the host has taken it.
-    pub fn input(&mut self, input: &HostInput<'_>, now: Now) {
-        let begin = self.buffer.len();
+    /// Writes down an input that the host has taken, and the digest of everything it did so far.
+    pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
+        let Recorder { buffer, so_far, .. } = self;
+        let begin = buffer.len();
         let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
-        let changed = if offset == self.offset { 0 } else { WALL_CHANGED };
-        self.buffer.push(kind(input) | changed);
-        push_varint(now.time.since(self.time).0, &mut self.buffer);
+        let changed = if offset == so_far.offset { 0 } else { WALL_CHANGED };
+        buffer.push(kind(input).0 | changed);
+        push_varint(now.time.since(so_far.time).0, buffer);
         if changed != 0 {
-            push_varint(zigzag(offset.wrapping_sub(self.offset)), &mut self.buffer);
+            push_varint(zigzag(offset.wrapping_sub(so_far.offset)), buffer);
         }
-        push_payload(input, &mut self.buffer);
-        (self.time, self.offset) = (now.time, offset);
-        self.inputs += 1;
-        self.check.fold_bytes(&self.buffer[begin..]);
-        self.buffer.extend_from_slice(&(self.check.value() as u32).to_le_bytes());
-    }
-
-    /// The host has taken the input, and everything it did so far has this digest.
-    pub fn done(&mut self, digest: u64) {
-        self.buffer.extend_from_slice(&(digest as u32).to_le_bytes());
-        if self.buffer.len() >= BUFFER_BYTES {
+        push_payload(input, buffer);
+        (so_far.time, so_far.offset) = (now.time, offset);
+        so_far.inputs += 1;
+        buffer.extend(so_far.check(&buffer[begin..]).to_le_bytes());
+        buffer.extend((digest as u32).to_le_bytes());
+        if buffer.len() >= BUFFER_BYTES {
             self.flush();
         }
     }
@@ -211,11 +219,6 @@ impl Recorder {
         self.buffer.clear();
     }
 
-    /// The error that ended the recording: what comes after it is not written.
-    pub fn error(&self) -> Option<&io::Error> {
-        self.failed.as_ref()
-    }
-
     /// Ends the recording with the database as it was left.
     ///
     /// # Errors
@@ -223,36 +226,36 @@ impl Recorder {
     pub fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
         let begin = self.buffer.len();
         self.buffer.push(END);
-        for number in [self.inputs, digest, store_len, store] {
+        for number in [self.so_far.inputs, digest, store_len, store] {
             self.buffer.extend_from_slice(&number.to_le_bytes());
         }
-        self.check.fold_bytes(&self.buffer[begin..]);
-        self.buffer.extend_from_slice(&(self.check.value() as u32).to_le_bytes());
+        self.buffer.extend(self.so_far.check(&self.buffer[begin..]).to_le_bytes());
         self.flush();
         match self.failed {
             Some(error) => Err(error),
-            None => self.file.sync_all().map(|()| self.inputs),
+            None => self.file.sync_all().map(|()| self.so_far.inputs),
         }
     }
 }
 
-fn kind(input: &HostInput<'_>) -> u8 {
+/// The kind of an input in a recording, and in a few words.
+pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
     match input {
-        HostInput::Start => START,
-        HostInput::Boot => BOOT,
-        HostInput::Stop => STOP,
-        HostInput::Datagram { .. } => DATAGRAM,
-        HostInput::StreamOpened { .. } => STREAM_OPENED,
-        HostInput::StreamConnected { .. } => STREAM_CONNECTED,
-        HostInput::StreamRefused { .. } => STREAM_REFUSED,
-        HostInput::StreamData { .. } => STREAM_DATA,
-        HostInput::StreamClosed { .. } => STREAM_CLOSED,
-        HostInput::Deadline => DEADLINE,
-        HostInput::Commit => COMMIT,
-        HostInput::Durable { .. } => DURABLE,
-        HostInput::Statics { .. } => STATICS,
-        HostInput::BackupDone { ok: true } => BACKUP_DONE,
-        HostInput::BackupDone { ok: false } => BACKUP_FAILED,
+        HostInput::Start => (START, "the start"),
+        HostInput::Boot => (BOOT, "the start of the host's own names"),
+        HostInput::Stop => (STOP, "the stop"),
+        HostInput::Datagram { .. } => (DATAGRAM, "a datagram"),
+        HostInput::StreamOpened { .. } => (STREAM_OPENED, "a peer's connection"),
+        HostInput::StreamConnected { .. } => (STREAM_CONNECTED, "a connection to a partner"),
+        HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
+        HostInput::StreamData { .. } => (STREAM_DATA, "bytes on a stream"),
+        HostInput::StreamClosed { .. } => (STREAM_CLOSED, "the end of a stream"),
+        HostInput::Deadline => (DEADLINE, "a deadline"),
+        HostInput::Commit => (COMMIT, "the begin of a commit"),
+        HostInput::Durable { .. } => (DURABLE, "the end of a commit"),
+        HostInput::BackupDone { ok: true } => (BACKUP_DONE, "the end of a backup"),
+        HostInput::BackupDone { ok: false } => (BACKUP_FAILED, "the end of a backup"),
+        HostInput::Statics { .. } => (STATICS, "an import of static mappings"),
     }
 }
 

@@ -1,23 +1,21 @@
-//! Replaying a recording: the simulator's event loop gives each input its time, the same host takes it, and
-//! what the host does is held against what it did then.
+//! Replaying a recording: the same host takes each input at its time, and what it does is held against what
+//! it did then.
 //!
 //! The database is rebuilt as well, commit by commit, in memory: `redb` writes the same bytes for the same
 //! commits, so that the file at the end has to be the same file.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{End, Entry, Recording, RecordingError, config_digest};
-use super::store_file::{chunks, digest_of};
-use crate::base::{Event, Outbox, Scheduler, SimTime};
-use crate::nameserver::{Effects, NameHost, Scratch, Turned};
+use super::record::{End, Entry, Recording, RecordingError, config_digest, kind};
+use super::store_file::digest_of;
+use crate::base::{Outbox, SimTime};
+use crate::nameserver::{Effects, Scratch, Turned};
 use crate::nbt::NbtOutput;
-use crate::sim::kernel::{Kernel, World};
 use crate::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
 use redb::StorageBackend;
 use std::fmt;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
-use thiserror::Error;
 
 /// What a replay came to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,17 +65,6 @@ pub struct Difference {
     pub what: String,
 }
 
-/// Why a recording cannot be replayed.
-#[derive(Debug, Error)]
-pub enum ReplayError {
-    /// It cannot be read.
-    #[error(transparent)]
-    Recording(#[from] RecordingError),
-    /// Its database cannot be opened.
-    #[error("the recording's database: {0}")]
-    Store(#[from] StoreError),
-}
-
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "input {} at {}, {}", self.input, self.time, self.what)
@@ -87,14 +74,11 @@ impl fmt::Display for Difference {
 /// Replays a recording.
 ///
 /// # Errors
-/// See [`ReplayError`]; a difference is no error.
-pub fn replay(recording: Recording) -> Result<Replayed, ReplayError> {
+/// See [`RecordingError`]; a difference is no error.
+pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
     let settings = recording.header.settings.clone();
     settings.code_page.make_current();
-    let config = settings.config().map_err(|errors| {
-        let text: Vec<String> = errors.iter().map(ToString::to_string).collect();
-        RecordingError::Settings(text.join("; "))
-    })?;
+    let config = settings.config().map_err(|all| RecordingError::Settings(all.join("; ")))?;
     let other_config = config_digest(&config) != recording.header.config;
     let file = MemoryFile::new(recording.store());
     let journal = MemoryFile::new(recording.journal());
@@ -103,176 +87,61 @@ pub fn replay(recording: Recording) -> Result<Replayed, ReplayError> {
     let mut host = served_host(&settings, config, loaded)
         .map_err(|error| RecordingError::Settings(error.to_string()))?;
     host.keep_digest();
-    let mut world = Replay {
-        recording,
-        host,
-        outside: Outside { store: Some(store), sent: 0, scratch: Scratch::default() },
-        end: None,
-        error: None,
-        inputs: 0,
-    };
-    let mut kernel = Kernel::new();
-    let actor = kernel.add_actor();
-    if let Some(first) = world.recording.next_time() {
-        kernel.schedule(first, actor, 0);
-        kernel.run_until(SimTime::MAX, &mut world);
-    }
-    if world.end.is_none() && world.error.is_none() {
-        world.take_end();
-    }
-    world.finish(kernel.now(), file, other_config)
-}
-
-/// The replay as a world of one actor, whose events are the recorded inputs.
-struct Replay {
-    recording: Recording,
-    host: NameHost,
-    outside: Outside,
-    end: Option<Result<Option<End>, Difference>>,
-    error: Option<ReplayError>,
-    inputs: u64,
-}
-
-impl World for Replay {
-    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
-        self.step();
-        if self.end.is_none()
-            && self.error.is_none()
-            && let Some(next) = self.recording.next_time()
-        {
-            kernel.schedule(next, event.target, 0);
-        }
-    }
-}
-
-impl Replay {
-    fn step(&mut self) {
-        let entry = match self.recording.next_entry() {
-            Ok(entry) => entry,
-            Err(error) => return self.error = Some(error.into()),
-        };
-        match entry {
-            Entry::End(end) => self.end = Some(Ok(Some(end))),
-            Entry::CutOff => self.end = Some(Ok(None)),
+    let mut outside = Outside { store, sent: 0, scratch: Scratch::default() };
+    let end = loop {
+        match recording.next_entry()? {
+            Entry::End(end) => break Ok(end),
+            Entry::CutOff => break Err(ReplayVerdict::CutOff),
             Entry::Input { number, now, input, digest } => {
-                // What the database's thread did before the host heard of it.
-                let steps = match input {
-                    HostInput::Commit => [None, Some(DiskStep::Commit)],
-                    HostInput::Durable { checkpoint, next } => [
-                        checkpoint.then_some(DiskStep::Checkpoint),
-                        next.then_some(DiskStep::Commit),
-                    ],
-                    _ => [None, None],
-                };
-                for step in steps.into_iter().flatten() {
-                    if let Err(error) = self.outside.disk(step) {
-                        return self.error = Some(error.into());
-                    }
-                }
-                let what = describe(&input);
-                feed(&mut self.host, input, now, &mut self.outside);
-                self.inputs = number;
-                if self.host.digest() as u32 != digest {
-                    let difference =
-                        Difference { input: number, time: now.time, what: what.into() };
-                    self.end = Some(Err(difference));
+                outside.disk(input)?;
+                feed(&mut host, input, now, &mut outside);
+                if host.digest() as u32 != digest {
+                    let (time, what) = (now.time, kind(&input).1.into());
+                    break Err(ReplayVerdict::Differs(Difference { input: number, time, what }));
                 }
             }
         }
-    }
-
-    /// What stands after the last input.
-    fn take_end(&mut self) {
-        self.step();
-    }
-
-    fn finish(
-        mut self,
-        time: SimTime,
-        file: MemoryFile,
-        other_config: bool,
-    ) -> Result<Replayed, ReplayError> {
-        if let Some(error) = self.error {
-            return Err(error);
+    };
+    // Closing the database writes its last bytes.
+    outside.store.close()?;
+    let store = std::mem::take(&mut *file.bytes());
+    let (inputs, time) = recording.reached();
+    let (digest, replayed) = (host.digest(), digest_of(&store));
+    let verdict = match end {
+        Err(early) => early,
+        Ok(end) if end.digest != digest => {
+            let what = "everything done until the end".to_string();
+            ReplayVerdict::Differs(Difference { input: end.inputs, time, what })
         }
-        // Closing the database writes its last bytes.
-        if let Some(store) = self.outside.store.take() {
-            store.close()?;
+        Ok(End { store: recorded, .. }) if recorded != replayed => {
+            ReplayVerdict::OtherStore { recorded, replayed }
         }
-        let bytes = file.take();
-        let stored = digest_of(chunks(&bytes));
-        let verdict = match self.end {
-            Some(Err(difference)) => ReplayVerdict::Differs(difference),
-            None | Some(Ok(None)) => ReplayVerdict::CutOff,
-            Some(Ok(Some(end))) if end.digest != self.host.digest() => {
-                let what = "everything done until the end".to_string();
-                ReplayVerdict::Differs(Difference { input: end.inputs, time, what })
-            }
-            Some(Ok(Some(end))) if end.store != stored => {
-                ReplayVerdict::OtherStore { recorded: end.store, replayed: stored }
-            }
-            Some(Ok(Some(_))) => ReplayVerdict::Same,
-        };
-        Ok(Replayed {
-            inputs: self.inputs,
-            sent: self.outside.sent,
-            time,
-            digest: self.host.digest(),
-            store: bytes,
-            verdict,
-            other_config,
-        })
-    }
-}
-
-/// An input in a few words.
-fn describe(input: &HostInput<'_>) -> &'static str {
-    match input {
-        HostInput::Start => "the start",
-        HostInput::Boot => "the start of the host's own names",
-        HostInput::Stop => "the stop",
-        HostInput::Datagram { .. } => "a datagram",
-        HostInput::StreamOpened { .. } => "a peer's connection",
-        HostInput::StreamConnected { .. } => "a connection to a partner",
-        HostInput::StreamRefused { .. } => "a refused connection",
-        HostInput::StreamData { .. } => "bytes on a stream",
-        HostInput::StreamClosed { .. } => "the end of a stream",
-        HostInput::Deadline => "a deadline",
-        HostInput::Commit => "the begin of a commit",
-        HostInput::Durable { .. } => "the end of a commit",
-        HostInput::BackupDone { .. } => "the end of a backup",
-        HostInput::Statics { .. } => "an import of static mappings",
-    }
+        Ok(_) => ReplayVerdict::Same,
+    };
+    Ok(Replayed { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
 }
 
 /// The world of a replayed host: answers are counted, changes gather until the recorded commit.
 #[derive(Debug)]
 struct Outside {
-    store: Option<WinsStore>,
+    store: WinsStore,
     sent: u64,
     scratch: Scratch,
 }
 
-/// What the database's thread did.
-#[derive(Copy, Clone, Debug)]
-enum DiskStep {
-    Commit,
-    Checkpoint,
-}
-
 impl Outside {
-    fn disk(&mut self, step: DiskStep) -> Result<(), StoreError> {
-        let Some(store) = &mut self.store else { return Ok(()) };
-        match step {
-            DiskStep::Commit => store.commit().map(drop),
-            DiskStep::Checkpoint => {
-                if let Some(checkpoint) = store.begin_checkpoint() {
-                    checkpoint.run()?;
-                    store.end_checkpoint(checkpoint);
-                }
-                Ok(())
-            }
+    /// What the database's thread did before the host heard of it by this input.
+    fn disk(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
+        if let HostInput::Durable { checkpoint: true, .. } = input
+            && let Some(checkpoint) = self.store.begin_checkpoint()
+        {
+            checkpoint.run()?;
+            self.store.end_checkpoint(checkpoint);
         }
+        if let HostInput::Commit | HostInput::Durable { next: true, .. } = input {
+            self.store.commit()?;
+        }
+        Ok(())
     }
 }
 
@@ -290,9 +159,7 @@ impl Effects for Outside {
     fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
     fn stream_close(&mut self, _: StreamId) {}
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
-        if let Some(store) = &mut self.store {
-            store.apply(op, out);
-        }
+        self.store.apply(op, out);
     }
     fn observe(&mut self, _: &Observation) {}
 }
@@ -308,10 +175,6 @@ impl MemoryFile {
 
     fn bytes(&self) -> MutexGuard<'_, Vec<u8>> {
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
-    }
-
-    fn take(&self) -> Vec<u8> {
-        std::mem::take(&mut *self.bytes())
     }
 
     fn range(&self, offset: u64, length: usize) -> io::Result<std::ops::Range<usize>> {

@@ -1,8 +1,7 @@
 //! A backup in the place of a damaged database (Q167806).
 
-use super::store_file::{StoreFile, journal_path};
+use super::store_file::{StoreFile, beside, folder_of, journal_path};
 use crate::wins::{self, StoreError, StoreOptions};
-use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -63,12 +62,5 @@ fn free_name(store: &Path) -> PathBuf {
 /// # Errors
 /// The folder cannot be synced.
 pub fn sync_names(file: &Path) -> io::Result<()> {
-    let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
-}
-
-fn beside(path: &Path, end: &str) -> PathBuf {
-    let mut name: OsString = path.as_os_str().to_owned();
-    name.push(end);
-    PathBuf::from(name)
+    File::open(folder_of(file))?.sync_all()
 }

@@ -5,155 +5,120 @@
 //! them.
 
 use crate::base::SimDuration;
+use crate::scenario::parse_duration;
 use crate::wins::{
     BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
     UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_a_host,
 };
-use crate::wire::{CodePage, NameError, NetbiosName, Suffix};
+use crate::wire::{CodePage, NetbiosName, Suffix, name_service, replication};
+use clap::builder::{EnumValueParser, TypedValueParser};
+use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
-use thiserror::Error;
 
-/// How one server shall behave. Durations are nanoseconds where they are written to a recording.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// How one server shall behave: options of `winstorm serve wins`. A recording has durations in nanoseconds.
+#[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
 pub struct Settings {
-    /// The address served, and this server's identity as an owner of records.
+    /// The one address to serve; it is also this server's identity at its partners.
+    #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub listen: Ipv4Addr,
-    /// The host's own NetBIOS name.
+    /// This host's own NetBIOS name; the machine's name if not given.
+    #[arg(long, value_name = "NAME", default_value_t = machine_name(), hide_default_value = true)]
     pub name: String,
-    /// Its workgroup or domain.
+    /// The workgroup or domain of this host.
+    #[arg(long, value_name = "NAME", default_value = "WORKGROUP")]
     pub workgroup: String,
-    /// The version: `nt35`, `nt351`, `nt40`, `nt40-sp4`, `w2k`, `w2k3`.
+    /// The code page of names, here and in LMHOSTS files: 850, 437, 852, 866, 1252 and others.
+    #[arg(long, value_name = "PAGE", default_value_t)]
+    #[serde(default)] // recordings made before there was a choice have none
+    pub code_page: CodePage,
+    /// The version to behave as: nt35, nt351, nt40, nt40-sp0 to nt40-sp6, w2k, w2k3.
+    #[arg(long, value_name = "VERSION", default_value = "w2k3")]
     pub profile: String,
-    /// Replication partners, push and pull.
+    /// A push and pull partner; may be given several times.
+    #[arg(long = "partner", value_name = "IP")]
     pub partners: Vec<Ipv4Addr>,
-    /// Partners that get no static mappings (`OnlyDynRecs`).
+    /// A partner that gets no static mappings (OnlyDynRecs); may be given several times. Samba 4 needs it: it
+    /// ends each pull at the first static mapping and never learns what comes after.
+    #[arg(long, value_name = "IP")]
     #[serde(default)]
     pub only_dynamic: Vec<Ipv4Addr>,
-    /// Whether an answer waits until its record is durable.
-    pub strict: bool,
-    /// UDP port of the name service, here and at those who are challenged.
+    /// Let peers that are no partners pull as well. As w2k3 the server keeps its static mappings from them:
+    /// only partners get those. Older versions give them to everybody.
+    #[arg(long)]
+    pub any_partner: bool,
+    /// UDP port of the name service, here and at the clients that are challenged.
+    #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     pub name_port: u16,
     /// TCP port of replication, here and at partners.
+    #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
     pub replication_port: u16,
-    /// Own changes until partners are notified; `None` never notifies.
-    pub push_after: Option<u32>,
-    /// Time between two pulls from a partner, nanoseconds.
-    pub pull_interval_ns: u64,
-    /// Registrations waiting from which on answers come early, with a short time to live.
-    pub burst_queue: u32,
-    /// Whether static records give way to dynamic ones.
-    pub migrate_on: bool,
-    /// Whether peers that are no partners may pull too.
-    pub any_partner: bool,
-    /// `RefreshInterval`, nanoseconds; the profile's if not given.
-    pub renewal_ns: Option<u64>,
-    /// `TombStoneInterval`, nanoseconds.
-    pub extinction_ns: Option<u64>,
-    /// `TombStoneTimeOut`, nanoseconds.
-    pub extinction_timeout_ns: Option<u64>,
-    /// `VerifyInterval`, nanoseconds.
-    pub verification_ns: Option<u64>,
-    /// Time to live in query answers, seconds.
-    pub query_ttl: Option<u32>,
-    /// Time between backups of the database, nanoseconds, when any are made; one more is made at stop.
-    pub backup_every_ns: Option<u64>,
-    /// The seed of the server's chance.
-    pub seed: u64,
-    /// Take over the database of a server with another address.
+    /// Whether an answer waits until its record is durable.
+    #[arg(long = "commit", value_name = "COMMIT", default_value = "strict", action = ArgAction::Set,
+          value_parser = EnumValueParser::<Commit>::new().map(|commit| commit == Commit::Strict))]
+    pub strict: bool,
+    /// Take over a database that belongs to a server with another address.
+    #[arg(long)]
     pub adopt: bool,
-    /// The database is a backup: versions given out since are unknown.
+    /// The database is an older copy, of the whole disk perhaps: the version counter jumps, so that nothing
+    /// is given out twice. Copies that --backup made are known without it.
+    #[arg(long)]
     pub restored: bool,
-    /// The code page in which names are read and shown; recordings made before there was a choice have none.
-    #[serde(default)]
-    pub code_page: CodePage,
+    /// Time between backups, if any are made; one more is made at the end.
+    #[arg(long = "backup-every", value_name = "DURATION", value_parser = nanos, default_value = "1d",
+          help = "How often", requires = "backup")]
+    pub backup_every_ns: Option<u64>,
+    /// Renewal interval: how long a name lives without a refresh. The version's own if not given.
+    #[arg(long = "renewal", value_name = "DURATION", value_parser = nanos)]
+    pub renewal_ns: Option<u64>,
+    /// Extinction interval: from released to tombstone.
+    #[arg(long = "extinction", value_name = "DURATION", value_parser = nanos)]
+    pub extinction_ns: Option<u64>,
+    /// Extinction timeout: from tombstone to deleted.
+    #[arg(long = "extinction-timeout", value_name = "DURATION", value_parser = nanos)]
+    pub extinction_timeout_ns: Option<u64>,
+    /// Verification interval of replicas.
+    #[arg(long = "verification", value_name = "DURATION", value_parser = nanos)]
+    pub verification_ns: Option<u64>,
+    /// Time between two pulls from a partner.
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value_t = PULL_INTERVAL)]
+    #[serde(rename = "pull_interval_ns")]
+    pub pull_interval: SimDuration,
+    /// Own changes until partners are notified, or `never`.
+    #[arg(long, value_name = "N", value_parser = count_or_never, default_value_t = CountOrNever(Some(UPDATE_COUNT)))]
+    pub push_after: CountOrNever,
+    /// Registrations waiting from which on answers come early with a short time to live.
+    #[arg(long, value_name = "N", default_value_t = BURST_QUEUE)]
+    pub burst_queue: u32,
+    /// Time to live in query answers, seconds.
+    #[arg(long, value_name = "SECONDS")]
+    pub query_ttl: Option<u32>,
+    /// Let dynamic registrations replace static mappings.
+    #[arg(long)]
+    pub migrate_on: bool,
+    /// The seed of this server's random choices.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub seed: u64,
 }
 
 /// Answers that wait for a commit before later ones come early: the most that `BurstQueSize` can be set to
 /// (Q184693). A group commit empties the queue many times a second, so that only a real storm reaches it.
 pub const BURST_QUEUE: u32 = 5000;
 
-/// Why a server cannot be started so.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum SettingsError {
-    /// No such version.
-    #[error(
-        "`{0}` is no version: nt35, nt351, nt40 (service pack 6), nt40-sp0 to nt40-sp6, w2k, w2k3"
-    )]
-    Profile(String),
-    /// The name or the workgroup is none.
-    #[error("{option} {source}")]
-    Name {
-        /// Which option.
-        option: &'static str,
-        /// What is wrong.
-        source: NameError,
-    },
-    /// The address cannot be a server's.
-    #[error(
-        "--listen {0}: give one address of this machine; it is also the owner of what is registered here"
-    )]
-    Listen(Ipv4Addr),
-    /// The partner is this server.
-    #[error("--partner {0} is this server itself")]
-    SelfPartner(Ipv4Addr),
-    /// The partner's address is nobody's.
-    #[error("--partner {0} is no host's address")]
-    PartnerAddress(Ipv4Addr),
-    /// The partner is listed twice.
-    #[error("--partner {0} is listed twice")]
-    PartnerTwice(Ipv4Addr),
-    /// Static mappings are kept from somebody who is no partner.
-    #[error("--only-dynamic {0} is no partner: add --partner {0}")]
-    NoPartner(Ipv4Addr),
-    /// A timer or limit outside its documented range.
-    #[error("{0}")]
-    Range(String),
-}
-
 impl Settings {
-    /// A server of this address with everything as documented.
-    pub fn new(listen: Ipv4Addr, name: &str) -> Settings {
-        Settings {
-            listen,
-            name: name.to_string(),
-            workgroup: "WORKGROUP".to_string(),
-            profile: "w2k3".to_string(),
-            partners: Vec::new(),
-            only_dynamic: Vec::new(),
-            strict: true,
-            name_port: crate::wire::name_service::PORT,
-            replication_port: crate::wire::replication::PORT,
-            push_after: Some(UPDATE_COUNT),
-            pull_interval_ns: PULL_INTERVAL.0,
-            burst_queue: BURST_QUEUE,
-            migrate_on: false,
-            any_partner: false,
-            renewal_ns: None,
-            extinction_ns: None,
-            extinction_timeout_ns: None,
-            verification_ns: None,
-            query_ttl: None,
-            backup_every_ns: None,
-            seed: 1,
-            adopt: false,
-            restored: false,
-            code_page: CodePage::DEFAULT,
-        }
-    }
-
     /// The server's configuration, checked.
     ///
     /// # Errors
     /// Every mistake found, in the order of the options.
-    pub fn config(&self) -> Result<WinsConfig, Vec<SettingsError>> {
+    pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
         let mut errors = self.mistakes();
         let Some(profile) = self.profile() else {
-            errors.push(SettingsError::Profile(self.profile.clone()));
+            let known = "nt35, nt351, nt40 (service pack 6), nt40-sp0 to nt40-sp6, w2k, w2k3";
+            errors.push(format!("`{}` is no version: {known}", self.profile));
             return Err(errors);
         };
         if let Err(out_of_range) = profile.validate() {
-            errors.extend(out_of_range.iter().map(|e| SettingsError::Range(e.to_string())));
+            errors.extend(out_of_range.iter().map(ToString::to_string));
         }
         if !errors.is_empty() {
             return Err(errors);
@@ -173,36 +138,37 @@ impl Settings {
     }
 
     /// Mistakes that do not concern the profile.
-    fn mistakes(&self) -> Vec<SettingsError> {
+    fn mistakes(&self) -> Vec<String> {
         let mut errors = Vec::new();
         if self.listen.is_unspecified() || !is_a_host(self.listen) {
-            errors.push(SettingsError::Listen(self.listen));
+            let why = "it is also the owner of what is registered here";
+            errors
+                .push(format!("--listen {}: give one address of this machine; {why}", self.listen));
         }
         for (option, text) in [("--name", &self.name), ("--workgroup", &self.workgroup)] {
             if let Err(source) = NetbiosName::new(text, Suffix::WORKSTATION) {
-                errors.push(SettingsError::Name { option, source });
+                errors.push(format!("{option} {source}"));
             }
         }
         for (at, &partner) in self.partners.iter().enumerate() {
             if partner == self.listen {
-                errors.push(SettingsError::SelfPartner(partner));
+                errors.push(format!("--partner {partner} is this server itself"));
             } else if !is_a_host(partner) {
-                errors.push(SettingsError::PartnerAddress(partner));
+                errors.push(format!("--partner {partner} is no host's address"));
             } else if self.partners[..at].contains(&partner) {
-                errors.push(SettingsError::PartnerTwice(partner));
+                errors.push(format!("--partner {partner} is listed twice"));
             }
         }
-        let strangers = self.only_dynamic.iter().filter(|address| !self.partners.contains(address));
-        errors.extend(strangers.map(|&address| SettingsError::NoPartner(address)));
-        let second = SimDuration::from_secs(1);
-        if SimDuration(self.pull_interval_ns) < second {
-            let value = SimDuration(self.pull_interval_ns);
-            let text = format!("pull_interval is {value}, below its minimum of {second}");
-            errors.push(SettingsError::Range(text));
+        for ip in self.only_dynamic.iter().filter(|ip| !self.partners.contains(ip)) {
+            errors.push(format!("--only-dynamic {ip} is no partner: add --partner {ip}"));
         }
-        if self.push_after == Some(0) {
-            let text = "push_after is 0: give the number of changes, or `never`".to_string();
-            errors.push(SettingsError::Range(text));
+        let second = SimDuration::from_secs(1);
+        if self.pull_interval < second {
+            let value = self.pull_interval;
+            errors.push(format!("pull_interval is {value}, below its minimum of {second}"));
+        }
+        if self.push_after.0 == Some(0) {
+            errors.push("push_after is 0: give the number of changes, or `never`".to_string());
         }
         errors
     }
@@ -211,15 +177,14 @@ impl Settings {
     fn profile(&self) -> Option<WinsProfile> {
         let (version, pack) = version_named(&self.profile)?;
         let mut profile = WinsProfile::new(version, pack);
-        let set = |field: &mut SimDuration, value: Option<u64>| {
-            if let Some(nanos) = value {
-                *field = SimDuration(nanos);
-            }
-        };
-        set(&mut profile.renewal_interval, self.renewal_ns);
-        set(&mut profile.extinction_interval, self.extinction_ns);
-        set(&mut profile.extinction_timeout, self.extinction_timeout_ns);
-        set(&mut profile.verification_interval, self.verification_ns);
+        for (field, given) in [
+            (&mut profile.renewal_interval, self.renewal_ns), // RefreshInterval
+            (&mut profile.extinction_interval, self.extinction_ns), // TombStoneInterval
+            (&mut profile.extinction_timeout, self.extinction_timeout_ns), // TombStoneTimeOut
+            (&mut profile.verification_interval, self.verification_ns), // VerifyInterval
+        ] {
+            *field = given.map_or(*field, SimDuration);
+        }
         profile.commit = if self.strict { CommitMode::Strict } else { CommitMode::Lazy };
         profile.burst_queue_size = self.burst_queue;
         profile.migrate_on = self.migrate_on;
@@ -229,16 +194,15 @@ impl Settings {
         // The fault Q155701 would only make an end of it: nobody starts the service again.
         profile.malformed_stops = false;
         profile.only_configured_partners = !self.any_partner;
-        if let Some(ttl) = self.query_ttl {
-            profile.query_ttl = ttl;
-        }
+        profile.query_ttl = self.query_ttl.unwrap_or(profile.query_ttl);
         Some(profile)
     }
 
     /// A partner both ways, with the intervals of all.
     fn partner(&self, address: Ipv4Addr) -> Partner {
-        let both = Partner::both_ways(address, SimDuration(self.pull_interval_ns));
-        let (update_count, only_dynamic) = (self.push_after, self.only_dynamic.contains(&address));
+        let both = Partner::both_ways(address, self.pull_interval);
+        let (update_count, only_dynamic) =
+            (self.push_after.0, self.only_dynamic.contains(&address));
         let push = both.push.map(|push| PushPartner { update_count, only_dynamic, ..push });
         let pull = both.pull.map(|pull| PullPartner { at_start: true, ..pull });
         Partner { push, pull, ..both }
@@ -260,17 +224,68 @@ pub fn version_named(label: &str) -> Option<(WinsVersion, u8)> {
     })
 }
 
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+enum Commit {
+    /// It waits: what was answered survives a power cut.
+    Strict,
+    /// It leaves at once, as the original's did; a power cut may take the last half second.
+    Lazy,
+}
+
+/// A count, or `never`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CountOrNever(pub Option<u32>);
+
+impl std::fmt::Display for CountOrNever {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.0 {
+            Some(count) => write!(f, "{count}"),
+            None => f.write_str("never"),
+        }
+    }
+}
+
+fn count_or_never(text: &str) -> Result<CountOrNever, String> {
+    if text == "never" {
+        return Ok(CountOrNever(None));
+    }
+    let count = text.parse().map_err(|_| "give a number of changes, or `never`")?;
+    Ok(CountOrNever(Some(count)))
+}
+
+/// The machine's name as far as it is a NetBIOS name, as Windows makes one of a longer host name.
+fn machine_name() -> String {
+    let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let first = text.trim().split('.').next().unwrap_or_default();
+    let usable = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
+    let name: String = first.chars().filter(usable).take(15).collect();
+    if name.is_empty() { "WINSTORM".to_string() } else { name.to_uppercase() }
+}
+
+fn nanos(text: &str) -> Result<u64, String> {
+    parse_duration(text).map(SimDuration::nanos)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Settings {
+        /// A server of this address with everything as the command line has it unless told otherwise.
+        pub(in crate::serve) fn new(listen: Ipv4Addr, name: &str) -> Settings {
+            let command = crate::serve::LiveOptions::augment_args(clap::Command::new("wins"));
+            let given = command.get_matches_from(["wins", "--store", "db", "--name", name]);
+            let usual = clap::FromArgMatches::from_arg_matches(&given).expect("defaults");
+            Settings { listen, backup_every_ns: None, ..usual }
+        }
+    }
 
     fn settings() -> Settings {
         Settings::new(Ipv4Addr::new(10, 0, 0, 5), "WINS-1")
     }
 
     fn mistakes(settings: &Settings) -> String {
-        let errors = settings.config().expect_err("mistakes");
-        errors.iter().map(|e| e.to_string()).collect::<Vec<_>>().join("\n")
+        settings.config().expect_err("mistakes").join("\n")
     }
 
     #[test]
@@ -282,7 +297,7 @@ mod tests {
         assert!(mistakes(&twice).contains("10.0.0.6 is listed twice"));
         let stranger = Settings { only_dynamic: vec![Ipv4Addr::new(10, 0, 0, 7)], ..settings() };
         assert!(mistakes(&stranger).contains("10.0.0.7 is no partner"));
-        let zero = Settings { renewal_ns: Some(0), pull_interval_ns: 0, ..settings() };
+        let zero = Settings { renewal_ns: Some(0), pull_interval: SimDuration::ZERO, ..settings() };
         assert!(mistakes(&zero).contains("renewal_interval is 0s, below its minimum of 40min"));
         assert!(mistakes(&zero).contains("pull_interval is 0s"));
         let any = Settings { listen: Ipv4Addr::UNSPECIFIED, ..settings() };

@@ -4,6 +4,7 @@
 use crate::base::Digest;
 use crate::wins::StoreError;
 use redb::StorageBackend;
+use std::ffi::OsString;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -21,9 +22,22 @@ pub struct StoreFile {
 
 /// Where the journal of a database lies: beside it.
 pub fn journal_path(store: &Path) -> PathBuf {
-    let mut path = store.as_os_str().to_owned();
-    path.push(".journal");
-    PathBuf::from(path)
+    beside(store, ".journal")
+}
+
+/// Where a backup is written before it takes its place.
+pub fn backup_part(backup: &Path) -> PathBuf {
+    beside(backup, ".new")
+}
+
+/// The path with a longer name.
+pub(super) fn beside(path: &Path, end: &str) -> PathBuf {
+    [path.as_os_str(), end.as_ref()].into_iter().collect::<OsString>().into()
+}
+
+/// The folder that a file is in.
+pub fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 impl StoreFile {
@@ -89,9 +103,7 @@ impl StoreFile {
     /// # Errors
     /// It exists, or cannot be made.
     pub fn create_new(path: &Path) -> io::Result<StoreFile> {
-        let mut options = OpenOptions::new();
-        let file = options.read(true).write(true).create_new(true).open(path)?;
-        Ok(StoreFile { file: Arc::new(file) })
+        Ok(StoreFile { file: Arc::new(File::create_new(path)?) })
     }
 
     /// Length and digest of its content.
@@ -114,34 +126,21 @@ impl StoreFile {
     /// The file cannot be read, or `take` fails.
     pub fn read_all(&self, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
         let mut chunk = vec![0; CHUNK_BYTES];
-        let mut at = 0;
-        loop {
+        let length = self.len()?;
+        for at in (0..length).step_by(CHUNK_BYTES) {
             // Whole pieces, whatever the system gives at a time: digests are reckoned by piece.
-            let mut filled = 0;
-            while filled < chunk.len() {
-                match self.file.read_at(&mut chunk[filled..], at + filled as u64)? {
-                    0 => break,
-                    read => filled += read,
-                }
-            }
-            if filled == 0 {
-                return Ok(());
-            }
-            take(&chunk[..filled])?;
-            at += filled as u64;
+            let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
+            self.read(at, piece)?;
+            take(piece)?;
         }
+        Ok(())
     }
 }
 
-/// The pieces in which a file's digest is reckoned.
-pub(super) fn chunks(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    bytes.chunks(CHUNK_BYTES)
-}
-
-/// The digest of a file with these pieces.
-pub(super) fn digest_of<'a>(chunks: impl Iterator<Item = &'a [u8]>) -> u64 {
+/// The digest of a file with these bytes.
+pub(super) fn digest_of(bytes: &[u8]) -> u64 {
     let mut digest = Digest::default();
-    chunks.for_each(|chunk| digest.fold_bytes(chunk));
+    bytes.chunks(CHUNK_BYTES).for_each(|chunk| digest.fold_bytes(chunk));
     digest.value()
 }
 

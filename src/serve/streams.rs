@@ -5,6 +5,7 @@
 //! long, and when a message takes longer than [`MESSAGE_MAX`] in all. Streams of strangers also end when
 //! idle. What was refused or ended is reported to the host like any other end of a stream.
 
+use super::input::HostInput;
 use super::sockets;
 use crate::base::{SimDuration, SimTime};
 use crate::wins::StreamId;
@@ -28,23 +29,6 @@ const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
 const STRANGER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
 /// Messages are preceded by their length.
 const LENGTH_LEN: usize = 4;
-
-/// What became of a stream without the host's doing.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum StreamNews {
-    Connected(StreamId),
-    Refused(StreamId),
-    Closed(StreamId),
-}
-
-/// What a read brought.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ReadOutcome {
-    /// So many bytes for this stream.
-    Bytes(StreamId, usize),
-    /// Nothing more for now.
-    Nothing,
-}
 
 /// Why a peer's connection was not taken.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -93,8 +77,8 @@ pub(super) struct StreamTable {
     slots: Vec<Option<Stream>>,
     by_id: BTreeMap<StreamId, usize>,
     accepted: u32,
-    /// What happened to streams since the loop last looked.
-    pub(super) news: Vec<StreamNews>,
+    /// What became of streams without the host's doing, since the loop last looked.
+    pub(super) news: Vec<HostInput<'static>>,
 }
 
 impl StreamTable {
@@ -147,7 +131,7 @@ impl StreamTable {
         if self.slots.iter().flatten().filter(of_peer).count() >= STREAMS_PER_PEER_MAX {
             return Some((peer, Err(Turned::TooManyOfPeer)));
         }
-        sockets::prepare(&socket);
+        sockets::prepare(&socket2::SockRef::from(&socket));
         let id = StreamId(self.accepted & (StreamId::OUTGOING.0 - 1));
         self.accepted = self.accepted.wrapping_add(1);
         let added = self.add(id, socket, peer, is_partner(peer), true, now);
@@ -159,7 +143,7 @@ impl StreamTable {
         let begun = sockets::connect(own, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));
         if begun.is_err() {
-            self.news.push(StreamNews::Refused(id));
+            self.news.push(HostInput::StreamRefused { stream: id });
         }
     }
 
@@ -209,32 +193,31 @@ impl StreamTable {
             }
             stream.connected = true;
             stream.wrote = now;
-            self.news.push(StreamNews::Connected(stream.id));
+            self.news.push(HostInput::StreamConnected { stream: stream.id });
         }
         self.flush(slot, now);
     }
 
-    /// Reads once.
-    pub(super) fn read(&mut self, slot: usize, buffer: &mut [u8], now: SimTime) -> ReadOutcome {
+    /// Reads once: for which stream how many bytes came, `None` if nothing more does for now.
+    pub(super) fn read(
+        &mut self,
+        slot: usize,
+        buffer: &mut [u8],
+        now: SimTime,
+    ) -> Option<(StreamId, usize)> {
         loop {
-            let Some(stream) = self.slots[slot].as_mut() else { return ReadOutcome::Nothing };
-            if !stream.connected {
-                return ReadOutcome::Nothing;
-            }
+            let stream = self.slots[slot].as_mut().filter(|stream| stream.connected)?;
             match stream.socket.read(buffer) {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
                     stream.read = now;
                     stream.inbound.take(&buffer[..count], now);
-                    if stream.closing {
-                        continue;
+                    if !stream.closing {
+                        return Some((stream.id, count));
                     }
-                    return ReadOutcome::Bytes(stream.id, count);
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    return ReadOutcome::Nothing;
-                }
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
                 Err(_) => self.end(slot),
             }
         }
@@ -255,10 +238,7 @@ impl StreamTable {
     }
 
     fn flush(&mut self, slot: usize, now: SimTime) {
-        let Some(stream) = self.slots[slot].as_mut() else { return };
-        if !stream.connected {
-            return;
-        }
+        let Some(stream) = self.slots[slot].as_mut().filter(|it| it.connected) else { return };
         while stream.out_at < stream.out.len() {
             match stream.socket.write(&stream.out[stream.out_at..]) {
                 Ok(count) => {
@@ -279,8 +259,7 @@ impl StreamTable {
 
     /// The host closes a stream: what waits for the peer still goes out.
     pub(super) fn close(&mut self, id: StreamId, now: SimTime) {
-        let Some(&slot) = self.by_id.get(&id) else { return };
-        self.by_id.remove(&id);
+        let Some(slot) = self.by_id.remove(&id) else { return };
         if let Some(stream) = self.slots[slot].as_mut() {
             stream.closing = true;
         }
@@ -297,8 +276,8 @@ impl StreamTable {
             && !stream.closing
         {
             self.news.push(match stream.connected {
-                true => StreamNews::Closed(stream.id),
-                false => StreamNews::Refused(stream.id),
+                true => HostInput::StreamClosed { stream: stream.id },
+                false => HostInput::StreamRefused { stream: stream.id },
             });
         }
     }
@@ -401,7 +380,7 @@ mod tests {
 
     /// Reads until bytes have come.
     fn read(table: &mut StreamTable, now: SimTime) {
-        while table.read(0, &mut [0; 64], now) == ReadOutcome::Nothing && table.news.is_empty() {}
+        while table.read(0, &mut [0; 64], now).is_none() && table.news.is_empty() {}
     }
 
     #[test]
@@ -412,7 +391,7 @@ mod tests {
         assert!(table.give_up_on_stalled(SimTime(2) + STALL_MAX).is_empty());
         let given_up = table.give_up_on_stalled(SimTime(3) + STALL_MAX);
         assert_eq!(given_up, [(PEER, "left a message half")]);
-        assert_eq!(table.news, [StreamNews::Closed(StreamId(0))]);
+        assert_eq!(table.news, [HostInput::StreamClosed { stream: StreamId(0) }]);
     }
 
     #[test]

@@ -8,9 +8,8 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use winstorm::base::{SimDuration, SimTime};
-use winstorm::report::pcapng::{
-    CaptureWriter, CapturedPacket, InterfaceId, SEGMENT_LEN_MAX, TcpFlags, Transport,
-};
+use winstorm::net::{PacketHeader, TcpSegment, Transport};
+use winstorm::report::pcapng::{CaptureWriter, CapturedPacket, InterfaceId, SEGMENT_LEN_MAX};
 use winstorm::scenario::EPOCH_UNIX_S;
 use winstorm::wire::name_service::peek;
 use winstorm::wire::replication::{Message, ReplicaAddresses, ReplicaRecord};
@@ -50,12 +49,14 @@ impl Capture {
 
     fn datagram(&mut self, from: Ipv4Addr, to: Ipv4Addr, payload: &[u8]) {
         self.packet(&CapturedPacket {
-            source: SocketAddrV4::new(from, name_service::PORT),
-            destination: SocketAddrV4::new(to, name_service::PORT),
+            header: PacketHeader {
+                source: SocketAddrV4::new(from, name_service::PORT),
+                destination: SocketAddrV4::new(to, name_service::PORT),
+                ttl: 128,
+                transport: Transport::Udp,
+            },
             broadcast: to == SUBNET_BROADCAST,
-            ttl: 128,
             ip_id: 0,
-            transport: Transport::Udp,
             payload,
         });
     }
@@ -91,43 +92,45 @@ impl Connection {
         let client = SocketAddrV4::new(PARTNER, 1029);
         let server = SocketAddrV4::new(SERVER, replication::PORT);
         let mut connection = Connection { client, server, next: [1000, 9000] };
-        connection.send(capture, true, TcpFlags::SYN, &[]);
-        connection.send(capture, false, TcpFlags::SYN.and(TcpFlags::ACK), &[]);
-        connection.send(capture, true, TcpFlags::ACK, &[]);
+        connection.send(capture, true, TcpSegment::SYN, &[]);
+        connection.send(capture, false, TcpSegment::SYN | TcpSegment::ACK, &[]);
+        connection.send(capture, true, TcpSegment::ACK, &[]);
         connection
     }
 
     fn data(&mut self, capture: &mut Capture, from_client: bool, payload: &[u8]) {
-        self.send(capture, from_client, TcpFlags::ACK.and(TcpFlags::PSH), payload);
-        self.send(capture, !from_client, TcpFlags::ACK, &[]);
+        self.send(capture, from_client, TcpSegment::ACK | TcpSegment::PSH, payload);
+        self.send(capture, !from_client, TcpSegment::ACK, &[]);
     }
 
     fn close(&mut self, capture: &mut Capture) {
-        self.send(capture, true, TcpFlags::FIN.and(TcpFlags::ACK), &[]);
-        self.send(capture, false, TcpFlags::FIN.and(TcpFlags::ACK), &[]);
-        self.send(capture, true, TcpFlags::ACK, &[]);
+        self.send(capture, true, TcpSegment::FIN | TcpSegment::ACK, &[]);
+        self.send(capture, false, TcpSegment::FIN | TcpSegment::ACK, &[]);
+        self.send(capture, true, TcpSegment::ACK, &[]);
     }
 
-    fn send(&mut self, capture: &mut Capture, from_client: bool, flags: TcpFlags, payload: &[u8]) {
+    fn send(&mut self, capture: &mut Capture, from_client: bool, flags: u8, payload: &[u8]) {
         let (from, to) = if from_client { (0, 1) } else { (1, 0) };
         let ends = [self.client, self.server];
-        let has_ack = flags.0 & TcpFlags::ACK.0 != 0;
-        let acknowledgment = if has_ack { self.next[to] } else { 0 };
+        let has_ack = flags & TcpSegment::ACK != 0;
+        let acknowledgement = if has_ack { self.next[to] } else { 0 };
         capture.packet(&CapturedPacket {
-            source: ends[from],
-            destination: ends[to],
-            broadcast: false,
-            ttl: 128,
-            ip_id: 0,
-            transport: Transport::Tcp {
-                sequence: self.next[from],
-                acknowledgment,
-                flags,
-                window: 65_535,
+            header: PacketHeader {
+                source: ends[from],
+                destination: ends[to],
+                ttl: 128,
+                transport: Transport::Tcp(TcpSegment {
+                    sequence: self.next[from],
+                    acknowledgement,
+                    flags,
+                    window: 65_535,
+                }),
             },
+            broadcast: false,
+            ip_id: 0,
             payload,
         });
-        let counted = flags.0 & (TcpFlags::SYN.0 | TcpFlags::FIN.0) != 0;
+        let counted = flags & (TcpSegment::SYN | TcpSegment::FIN) != 0;
         self.next[from] = self.next[from].wrapping_add(payload.len() as u32 + u32::from(counted));
     }
 }

@@ -57,8 +57,11 @@ fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_char
             assert!(!line.chars().any(char::is_control), "{line:?}");
         }
     }
-    let coloured =
-        report::text(&sample::failover(), &Extras::default(), Style::for_terminal(true, None));
+    let coloured = report::text(
+        &sample::failover(),
+        &Extras::default(),
+        Style { colour: true, ..Style::PLAIN },
+    );
     assert!(coloured.starts_with("\u{1b}[1;31mFAIL"));
 }
 

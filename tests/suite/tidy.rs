@@ -71,7 +71,6 @@ const BANNED: [Ban; 12] = [
             ("cli/run.rs", "how long the run took here, shown and never used"),
             ("cli/sweep.rs", "how long the sweep took here, shown and never used"),
             ("report/pcapng.rs", "the capture library takes its time stamps as a `Duration`"),
-            ("cli/pull.rs", "stored records are stamped with the time of day"),
             ("serve/ask.rs", "a person waits in real time"),
             ("serve/partner.rs", "a person waits in real time"),
             ("serve/clock.rs", "where real time comes in"),
@@ -113,7 +112,9 @@ const BANNED: [Ban; 12] = [
             ("serve/record.rs", "recordings"),
             ("serve/store_file.rs", "the database's file"),
             ("cli/replay.rs", "writes the database that comes out"),
-            ("cli/serve.rs", "reads the machine's name"),
+            ("cli/serve.rs", "removes what a salvage leaves unfinished"),
+            ("serve/settings.rs", "reads the machine's name"),
+            ("serve/record/reading.rs", "recordings"),
         ],
     },
     Ban {
@@ -367,6 +368,47 @@ fn what_all_protocols_share_names_none_of_them() {
                 complaints.push(format!("{}: {}", shown(&path, "src"), line.trim()));
             }
         }
+    }
+    fail_if_any(&complaints);
+}
+
+/// The product's part of every source file below a folder, by its path below `src`.
+fn sources(folder: &str) -> Vec<(String, String)> {
+    let product = |path: &PathBuf| {
+        let text = read(path);
+        let end = text.find("\nmod tests {").unwrap_or(text.len());
+        (shown(path, "src"), text[..end].to_string())
+    };
+    files(&[folder], &[".rs"])
+        .iter()
+        .map(product)
+        .filter(|(file, _)| !file.contains("tests"))
+        .collect()
+}
+
+#[test]
+fn reports_know_no_protocol_nor_what_one_measures_or_draws() {
+    let named = ["nbt", "netbios", "wins", "cluster", "dhcp", "137", "138", "139", "3343"];
+    let mut literals = Vec::new();
+    for watching in winstorm::protocols::protocols().map(|protocol| &protocol.watching) {
+        let measures = watching.measures.iter().flat_map(|(_, list)| *list);
+        let stems = measures.filter_map(|measure| measure.name.split_inclusive('.').next());
+        literals.extend(stems.map(|stem| format!("\"{stem}")));
+    }
+    literals
+        .extend(winstorm::measure::catalogue::captions().map(|chart| format!("\"{}\"", chart.0)));
+    let knows = |line: &str| {
+        let line = line.split("// ").next().unwrap_or_default().to_lowercase();
+        named.iter().any(|word| has_word(&line, word))
+            || literals.iter().any(|literal| line.contains(literal))
+    };
+    assert!(
+        ["[\"server.\"]", "\"queue\" => 1", "port == 137", "\"of WINS\""].into_iter().all(knows)
+    );
+    let mut complaints = Vec::new();
+    for (file, text) in sources("src/report") {
+        let lines = text.lines().filter(|line| knows(line));
+        complaints.extend(lines.map(|line| format!("{file}: ask the catalogue: {line}")));
     }
     fail_if_any(&complaints);
 }

@@ -32,6 +32,7 @@ pub use service::{CLUSTER_KEY, ClusterHost};
 pub use site::{ClusterSite, ClusterSpec};
 
 use crate::measure::Heading;
+use crate::measure::catalogue::Rank;
 use crate::protocols::Protocol;
 use crate::scenario::grammar::Kind;
 use crate::scenario::{Ruling, Watching};
@@ -45,6 +46,8 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         witness: watch::witness,
         watcher: measures::watcher,
         measures: &[(Heading::Failover, measures::MEASURES)],
+        ranks: &[("cluster.", Rank::First(30))],
+        charts: &[("owners-", "Which node owns the groups of ", "number of the node, 0 for none")],
         events: news::events,
         rules: Some(Ruling {
             title: "clusters keep their rules",

@@ -17,6 +17,7 @@ mod witness;
 pub mod words;
 
 use crate::measure::Heading;
+use crate::measure::catalogue::Rank;
 use crate::nbt::NameState;
 use crate::protocols::Protocol;
 use crate::scenario::{HostRef, Watching};
@@ -34,6 +35,8 @@ pub static NBT: Protocol = Protocol {
         witness: witness::witness,
         watcher: measures::watcher,
         measures: &[(Heading::Clients, measures::MEASURES)],
+        ranks: &[("client.", Rank::First(80))],
+        charts: &[],
         events: || EVENTS.to_vec(),
         rules: None,
     },

@@ -2,16 +2,14 @@
 //! what changes over time goes in the middle of all runs.
 
 use super::losses;
-use super::stats::{Subject, is_detail, quantile, subjects};
-use crate::measure::FaultSpan;
-use crate::measure::catalogue;
-use crate::measure::definition::Better;
-use crate::measure::definition::slug;
+use super::stats::{Subject, is_detail, subjects};
+use crate::measure::definition::{Better, slug};
 use crate::measure::sampled::{CELLS, Sampled, close_up};
 use crate::measure::sweep::{Faults, Sweep};
+use crate::measure::{FaultSpan, catalogue};
 use crate::report::Chart;
 use crate::report::chart::{Line, finish, told_apart};
-use crate::report::format::{called, duration, so_many, value};
+use crate::report::format::{called, capital, duration, in_order_once, quantile, so_many, value};
 use std::collections::BTreeMap;
 
 /// No more charts of measures than this, unless they were asked for.
@@ -83,10 +81,7 @@ pub fn printed_name(text: &str) -> &str {
 }
 
 fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
-    let mut letters = subject.name.chars();
-    let title: String =
-        letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default();
-    let what = subject.name.clone();
+    let (title, what) = (capital(&subject.name), subject.name.clone());
     let mut chart = Chart::strips(&subject.name, title, what, &subject.unit);
     let dots = " · a dot: a run, or one per cent of them; bar: 10 % to 90 %; line: the median";
     chart.subtitle = subtitle(sweep) + dots;
@@ -116,14 +111,9 @@ fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
 /// The median over the runs at every moment: a chart for each line if settings are compared, else one for
 /// all lines of a chart.
 fn over_time(sweep: &Sweep) -> Vec<Chart> {
-    let mut keys: Vec<(&str, &str, &str)> = Vec::new();
     // In the order of the runs, so that a line has the colour that it has in the charts of one run.
-    for s in sweep.rows.iter().flat_map(|row| &row.lines) {
-        let key = (s.chart.as_str(), s.line.as_str(), s.unit.as_str());
-        if !keys.contains(&key) {
-            keys.push(key);
-        }
-    }
+    let lines = sweep.rows.iter().flat_map(|row| &row.lines);
+    let mut keys = in_order_once(lines.map(|s| (&*s.chart, &*s.line, &*s.unit)));
     let several = (0..sweep.combinations.len()).any(|c| sweep.rows_of(c).len() > 1);
     keys.retain(|(_, _, unit)| !several || catalogue::is_quantity(unit));
     let compared = sweep.combinations.len() > 1;
@@ -165,18 +155,15 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     }
     all.retain(|(_, chart)| !is_flat(chart));
     // What is about all comes before what is about one site or server.
-    all.sort_by_key(|(chart, made)| (*chart != "resolution", !made.title.contains("all sites")));
+    let first = catalogue::FIRST_CHARTS[0].0;
+    all.sort_by_key(|(chart, made)| (*chart != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {
-        let note = match chart.lines.len() > BANDS_MAX {
-            true => {
-                let lines = chart.lines.iter_mut().chain(&mut chart.close);
-                lines.for_each(|line| line.band.clear());
-                String::new()
-            }
-            false => " · shade: 10 % to 90 % of the runs".to_string(),
-        };
-        chart.subtitle.push_str(&note);
+        if chart.lines.len() > BANDS_MAX {
+            chart.lines.iter_mut().chain(&mut chart.close).for_each(|line| line.band.clear());
+        } else {
+            chart.subtitle.push_str(" · shade: 10 % to 90 % of the runs");
+        }
         if sweep.combinations.iter().any(|c| c.faults == Faults::Different) {
             chart.subtitle.push_str(" · faults at other times in each run");
         }

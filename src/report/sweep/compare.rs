@@ -2,6 +2,7 @@
 
 use crate::measure::merge::MergeError;
 use crate::measure::sweep::{Combination, Sweep, distinct};
+use crate::report::format::in_order_once;
 
 /// What the first axis of a comparison is called, if nothing that varies is: each sweep has the name of its
 /// folder there.
@@ -23,18 +24,18 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
         return Sweep::merge(sweeps.into_iter().map(|(_, sweep)| sweep).collect());
     }
     let varied = sweeps.iter().flat_map(|(_, sweep)| sweep.axes.iter().skip(folders(sweep)));
-    let mut axes = in_order_once(varied.cloned().collect());
+    let mut axes = in_order_once(varied.cloned());
     let mut folder = FOLDER.to_string();
     while axes.contains(&folder) {
         folder.insert_str(0, "compared ");
     }
     axes.insert(0, folder);
     let expected = sweeps.iter().flat_map(|(_, sweep)| sweep.expectations.iter().cloned());
-    let expectations = in_order_once(expected.collect());
+    let expectations = in_order_once(expected);
     let names = distinct(sweeps.iter().map(|(name, _)| name.as_str()));
     let seeds = sweeps.iter().map(|(_, s)| *s.seeds.start()).min().unwrap_or(0)
         ..=sweeps.iter().map(|(_, s)| *s.seeds.end()).max().unwrap_or(0);
-    let mut title = in_order_once(sweeps.iter().map(|(_, s)| s.title.clone()).collect());
+    let mut title = in_order_once(sweeps.iter().map(|(_, s)| s.title.clone()));
     title.truncate(3);
     let mut whole = Sweep::new(title.join(" / "), seeds, axes, Vec::new(), expectations);
     let mut runs = 0u64;
@@ -77,17 +78,6 @@ fn place(whole: &mut Sweep, name: &str, sweep: Sweep) {
         row.open.iter_mut().for_each(|(id, _)| *id = place(*id));
     }
     whole.append(sweep.measures, rows, first);
-}
-
-/// The names without repetitions, each where it came first.
-fn in_order_once(names: Vec<String>) -> Vec<String> {
-    let mut once: Vec<String> = Vec::new();
-    for name in names {
-        if !once.contains(&name) {
-            once.push(name);
-        }
-    }
-    once
 }
 
 #[cfg(test)]

@@ -1,17 +1,16 @@
 //! Tables as comma-separated values (RFC 4180), written and read.
 
 /// Adds a row.
-pub fn row(out: &mut String, cells: impl IntoIterator<Item = String>) {
+pub fn row(out: &mut String, cells: impl IntoIterator<Item = impl AsRef<str>>) {
     for (i, cell) in cells.into_iter().enumerate() {
         if i > 0 {
             out.push(',');
         }
-        if cell.contains(['"', ',', '\n', '\r']) {
-            out.push('"');
-            out.push_str(&cell.replace('"', "\"\""));
-            out.push('"');
-        } else {
-            out.push_str(&cell);
+        match cell.as_ref() {
+            cell if cell.contains(['"', ',', '\n', '\r']) => {
+                out.extend(["\"", &cell.replace('"', "\"\""), "\""])
+            }
+            cell => out.push_str(cell),
         }
     }
     out.push('\n');

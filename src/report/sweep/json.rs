@@ -2,12 +2,12 @@
 //! from it ([`Header`]) is a part of it; times are whole nanoseconds there, which survive any reader.
 
 use super::again;
-use super::stats::{Of, subjects};
+use super::stats::{Of, Spread, Subject, subjects};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Combination, Faults, Sweep};
 use crate::measure::{FaultSpan, Verdict};
-use serde::ser::{SerializeMap, Serializer};
+use crate::report::json::{InOrder, compact, indented};
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
@@ -23,7 +23,8 @@ struct Summary<'a> {
     /// Expectations that were judged in no run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     never_judged: Vec<Open<'a>>,
-    measures: Measures<'a>,
+    /// By name, each with a list of figures by combination.
+    measures: InOrder<Figures>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
@@ -107,78 +108,44 @@ struct Open<'a> {
     why: &'a str,
 }
 
-/// Measures by name, each with a list of figures by combination.
-struct Measures<'a>(&'a Sweep);
-
 #[derive(Serialize)]
-struct Figures<'a> {
-    unit: &'a str,
+struct Figures {
+    unit: String,
     better: Better,
-    combinations: Vec<Option<Over>>,
+    combinations: Vec<Option<Spread>>,
 }
 
-#[derive(Serialize)]
-struct Over {
-    n: u64,
-    median: f64,
-    p10: f64,
-    p90: f64,
-    worst: Option<f64>,
-}
-
-impl Serialize for Measures<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let subjects = subjects(self.0);
-        let mut map = serializer.serialize_map(Some(subjects.len()))?;
-        for s in &subjects {
-            let name = &s.key;
-            let name = match s.of {
-                Of::Value => name.clone(),
-                Of::Median => format!("{name}.median"),
-                Of::Worst => format!("{name}.worst"),
-            };
-            let over = |c: usize| {
-                s.spread(self.0, c).map(|s| Over {
-                    n: s.n,
-                    median: s.median,
-                    p10: s.p10,
-                    p90: s.p90,
-                    worst: s.worst,
-                })
-            };
-            let combinations = (0..self.0.combinations.len()).map(over).collect();
-            map.serialize_entry(&name, &Figures { unit: &s.unit, better: s.better, combinations })?;
-        }
-        map.end()
-    }
+fn figures(sweep: &Sweep, subject: Subject) -> (String, Figures) {
+    let which = match subject.of {
+        Of::Value => "",
+        Of::Median => ".median",
+        Of::Worst => ".worst",
+    };
+    let combinations = (0..sweep.combinations.len()).map(|c| subject.spread(sweep, c)).collect();
+    (subject.key + which, Figures { unit: subject.unit, better: subject.better, combinations })
 }
 
 /// How many runs of a combination passed, failed, and were not judged.
-pub fn tally(sweep: &Sweep, combination: usize) -> (u64, u64, u64) {
-    let count = |verdict| {
-        let rows = sweep.rows_of(combination).iter();
-        rows.filter(|row| row.verdict == verdict).count() as u64
-    };
-    (count(Verdict::Pass), count(Verdict::Fail), count(Verdict::NotJudged))
+pub fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
+    let rows = sweep.rows_of(combination);
+    let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
+    [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count)
 }
 
 /// The summary as one line of JSON; `wall_s` is how many seconds the sweep took.
 pub fn sweep_json(sweep: &Sweep, wall_s: Option<f64>) -> String {
-    serde_json::to_string(&summary(sweep, wall_s)).expect("plain data with string keys")
+    compact(&summary(sweep, wall_s))
 }
 
 /// What `summary.json` holds: nothing that depends on the machine.
 pub fn pretty(sweep: &Sweep) -> String {
-    let mut text =
-        serde_json::to_string_pretty(&summary(sweep, None)).expect("plain data with string keys");
-    text.push('\n');
-    text
+    indented(&summary(sweep, None))
 }
 
 fn summary(sweep: &Sweep, wall_s: Option<f64>) -> Summary<'_> {
     let label = |c: usize| sweep.combinations[c].label(&sweep.axes);
     let outcome = |c: usize| {
-        let (passed, failed, not_judged) = tally(sweep, c);
+        let [passed, failed, not_judged] = tally(sweep, c);
         let runs = passed + failed + not_judged;
         Outcome { combination: label(c), runs, passed, failed, not_judged }
     };
@@ -204,13 +171,13 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> Summary<'_> {
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         never_judged: open.collect(),
-        measures: Measures(sweep),
+        measures: InOrder(subjects(sweep).into_iter().map(|s| figures(sweep, s)).collect()),
         wall_s,
     }
 }
 
 impl Header {
-    fn of(sweep: &Sweep) -> Header {
+    pub fn of(sweep: &Sweep) -> Header {
         Header {
             scenario: sweep.combinations.first().map_or(String::new(), |c| c.scenario.clone()),
             title: sweep.title.clone(),
@@ -223,19 +190,6 @@ impl Header {
             units: sweep.measures.clone(),
             compared: sweep.compared,
         }
-    }
-
-    /// It alone, as a file.
-    pub fn text(sweep: &Sweep) -> String {
-        let mut text =
-            serde_json::to_string_pretty(&Header::of(sweep)).expect("plain data with string keys");
-        text.push('\n');
-        text
-    }
-
-    /// It alone, in one line.
-    pub fn line(sweep: &Sweep) -> String {
-        serde_json::to_string(&Header::of(sweep)).expect("plain data with string keys") + "\n"
     }
 
     /// A sweep of this kind without runs.

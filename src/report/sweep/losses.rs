@@ -6,7 +6,7 @@ use crate::measure::definition::Better;
 use crate::measure::sweep::Sweep;
 use crate::report::Chart;
 use crate::report::chart::{Line, Panel};
-use crate::report::format::value;
+use crate::report::format::{capital, value};
 use crate::report::panels::BARS_MAX;
 
 /// The measures: name, what it is called, and what stands under that in the chart.
@@ -74,10 +74,8 @@ pub fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
             let points = subject.by_seed(sweep, c).into_iter().map(|(_, v)| (v, 0.0)).collect();
             Line::new(sweep.combinations[c].label(&sweep.axes), true, points)
         };
-        let mut letters = subject.name.chars();
-        let title = letters.next().map(|c| c.to_uppercase().chain(letters).collect::<String>());
         Panel {
-            title: title.unwrap_or_default(),
+            title: capital(&subject.name),
             what: what.to_string(),
             unit: subject.unit.clone(),
             lines: (0..count).map(line).collect(),

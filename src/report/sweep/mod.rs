@@ -24,6 +24,7 @@ pub use tables::{ReadError, read_sweep};
 pub(super) use tables::{measure_cells, measure_columns, run_files, singles, verdict_of};
 pub use text::sweep_text;
 
+use super::Chart;
 use super::command::run_command;
 use super::format::{grouped, so_many};
 use crate::measure::sweep::Sweep;
@@ -45,10 +46,7 @@ pub fn sweep_files(
         ("series.csv".to_string(), tables::series_csv(sweep).into_bytes()),
         ("runs.parquet".to_string(), super::parquet::runs_parquet(sweep)),
     ];
-    for chart in &charts {
-        files.push((format!("charts/{}.svg", chart.name()), chart.svg().into_bytes()));
-        files.push((format!("charts/{}.png", chart.name()), chart.png()));
-    }
+    files.extend(charts.iter().flat_map(Chart::files));
     files
 }
 

@@ -3,97 +3,62 @@
 
 use super::charts::run_length;
 use super::json::tally;
-use super::losses;
 use super::stats::{Subject, subjects};
 use super::tables::failed_in;
-use super::{again, missing};
+use super::{again, losses, missing};
 use crate::measure::Verdict;
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Combination, Sweep};
 use crate::report::Chart;
-use crate::report::format::{escape, grouped, so_many, value};
-use crate::report::page::{class, open};
-use crate::report::summary::verdict_word;
-use std::fmt::Write;
+use crate::report::format::{escape, grouped, in_order_once, so_many, value};
+use crate::report::html::{Html, td};
 
 /// More failed runs than this are in `failures.csv`.
 const FAILED_MAX: usize = 200;
 
 /// The page. `charts` are drawn into it; `completing` are the commands that make what is missing.
 pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
-    let mut out = String::new();
-    let title = escape(&sweep.title);
-    let verdict = sweep.outcome();
-    open(&mut out, verdict_word(verdict), &title);
-    let _ = write!(
-        out,
-        "<h1><span class=\"verdict {}\">{}</span> {title}</h1>\n<p class=\"soft\">{}</p>\n",
-        class(verdict),
-        verdict_word(verdict),
-        escape(&facts(sweep))
-    );
-    if let Some(missing) = missing(sweep) {
-        let _ = writeln!(out, "<p class=\"not-judged\">{}</p>", escape(&missing));
-        if !completing.is_empty() {
-            let _ = writeln!(
-                out,
-                "<pre>{}</pre>",
-                completing.iter().map(|c| escape(c)).collect::<Vec<_>>().join("\n")
-            );
-        }
+    let mut page = Html::begin(sweep.outcome(), &sweep.title, &facts(sweep), missing(sweep));
+    if sweep.missing() > 0 && !completing.is_empty() {
+        let lines: Vec<String> = completing.iter().map(|line| escape(line)).collect();
+        page.markup(&format!("<pre>{}</pre>", lines.join("\n")));
     }
-    settings(&mut out, sweep);
-    failures(&mut out, sweep);
-    side_by_side(&mut out, sweep);
-    if !charts.is_empty() {
-        out.push_str("<h2>Charts</h2>\n");
-    }
-    for chart in charts {
-        let _ = write!(out, "<figure class=\"chart\">\n{}</figure>\n", chart.svg());
-    }
-    comparison(&mut out, sweep);
-    expectations(&mut out, sweep);
-    failed_runs(&mut out, sweep);
-    out.push_str(
+    settings(&mut page, sweep);
+    failures(&mut page, sweep);
+    side_by_side(&mut page, sweep);
+    page.charts(charts);
+    comparison(&mut page, sweep);
+    expectations(&mut page, sweep);
+    failed_runs(&mut page, sweep);
+    page.markup(
         "<h2>The files</h2>\n<p><code>runs.csv</code> and <code>runs.parquet</code> have a row for each run, \
          <code>failures.csv</code> a row for each expectation that failed or was not judged in a run, \
          <code>series.csv</code> values over time of the first seeds, <code>summary.json</code> what stands \
-         here.</p>\n\
-         </body>\n</html>\n",
-    );
-    out
+         here.</p>",
+);
+    page.end()
 }
 
 /// What the settings cost, in one table.
-fn side_by_side(out: &mut String, sweep: &Sweep) {
+fn side_by_side(page: &mut Html, sweep: &Sweep) {
     let Some((titles, rows)) = losses::table(sweep) else { return };
-    out.push_str("<h2>What the failure costs</h2>\n");
+    page.heading("What the failure costs");
     let columns: Vec<String> = titles.iter().skip(1).map(|title| format!("#{title}")).collect();
     let columns = titles.iter().take(1).chain(&columns).map(String::as_str);
-    head(out, &columns.collect::<Vec<_>>());
-    for row in rows {
-        out.push_str("<tr>");
-        for (i, text) in row.iter().enumerate() {
-            cell(out, if i == 0 { "" } else { "n" }, text);
-        }
-        out.push_str("</tr>\n");
-    }
-    out.push_str(
-        "</table></div>\n<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
+    let cell = |(i, text)| td(if i == 0 { "" } else { "n" }, text);
+    let rows = rows.iter().map(|row| row.iter().enumerate().map(cell).collect::<Vec<_>>());
+    page.table(&columns.collect::<Vec<_>>(), rows);
+    page.markup(
+        "<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
          client-seconds in which look-ups of live names got no answer or a failure; stale answers: with an \
          address that led to no live holder; lost registrations: names of live hosts that no server that \
-         runs knew for over a minute.</p>\n",
+         runs knew for over a minute.</p>",
     );
 }
 
 /// What was run, in a line.
 pub fn facts(sweep: &Sweep) -> String {
-    let mut scenarios: Vec<&str> = Vec::new();
-    for c in &sweep.combinations {
-        if !scenarios.contains(&c.scenario.as_str()) {
-            scenarios.push(&c.scenario);
-        }
-    }
+    let scenarios = in_order_once(sweep.combinations.iter().map(|c| c.scenario.as_str()));
     let runs = sweep.rows.len() as u64;
     let runs = match sweep.missing() {
         0 => so_many(runs, "run"),
@@ -120,38 +85,29 @@ pub fn facts(sweep: &Sweep) -> String {
     )
 }
 
-fn cell(out: &mut String, class: &str, text: &str) {
-    let class = if class.is_empty() { String::new() } else { format!(" class=\"{class}\"") };
-    let _ = write!(out, "<td{class}>{}</td>", escape(text));
+/// The cell that names a setting.
+fn setting(sweep: &Sweep, combination: usize) -> String {
+    td("", sweep.combinations[combination].label(&sweep.axes))
 }
 
-fn head(out: &mut String, columns: &[&str]) {
-    out.push_str("<div class=\"wide\"><table>\n<tr>");
-    for column in columns {
-        let (class, name) = match column.strip_prefix('#') {
-            Some(name) => (" class=\"n\"", name),
-            None => ("", *column),
-        };
-        let _ = write!(out, "<th{class}>{}</th>", escape(name));
-    }
-    out.push_str("</tr>\n");
+/// The cell with the command that repeats a run.
+fn command(sweep: &Sweep, combination: usize, seed: u64) -> String {
+    format!("<td><code>{}</code></td>", escape(&again(sweep, combination, seed)))
 }
 
-fn settings(out: &mut String, sweep: &Sweep) {
-    out.push_str("<h2>Settings</h2>\n");
-    head(out, &["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"]);
-    for (c, combination) in sweep.combinations.iter().enumerate() {
-        let (passed, failed, not_judged) = tally(sweep, c);
-        out.push_str("<tr>");
-        cell(out, "", &combination.label(&sweep.axes));
-        cell(out, "n", &grouped(passed + failed + not_judged));
-        cell(out, "n", &grouped(passed));
-        cell(out, if failed > 0 { "n fail" } else { "n" }, &grouped(failed));
-        cell(out, "n", &grouped(not_judged));
-        cell(out, "soft", &what_is_set(combination));
-        out.push_str("</tr>\n");
-    }
-    out.push_str("</table></div>\n");
+/// The cells of how many passed, failed, and were not judged.
+fn verdicts([passed, failed, open]: [u64; 3]) -> String {
+    let failed = td(if failed > 0 { "n fail" } else { "n" }, grouped(failed));
+    [td("n", grouped(passed)), failed, td("n", grouped(open))].concat()
+}
+
+fn settings(page: &mut Html, sweep: &Sweep) {
+    page.heading("Settings");
+    let rows = sweep.combinations.iter().enumerate().map(|(c, combination)| {
+        let runs = td("n", grouped(sweep.rows_of(c).len() as u64));
+        [setting(sweep, c), runs, verdicts(tally(sweep, c)), td("soft", what_is_set(combination))]
+    });
+    page.table(&["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"], rows);
 }
 
 /// What is set, with what an alternative's name stands for.
@@ -163,49 +119,42 @@ fn what_is_set(combination: &Combination) -> String {
     }
 }
 
-fn failures(out: &mut String, sweep: &Sweep) {
+fn failures(page: &mut Html, sweep: &Sweep) {
     let groups = sweep.failure_groups();
-    out.push_str("<h2>Failures</h2>\n");
+    page.heading("Failures");
     if groups.is_empty() {
-        out.push_str("<p>None.</p>\n");
-        return;
+        return page.paragraph("", "None.");
     }
-    out.push_str(
-        "<p class=\"soft\">Runs that failed the same expectation and saw the same, figures aside.</p>\n",
+    page.paragraph(
+        "soft",
+        "Runs that failed the same expectation and saw the same, figures aside.",
     );
-    head(
-        out,
-        &["setting", "expectation", "seen first", "#runs", "#of", "#share", "#first seed", "again"],
-    );
-    for g in &groups {
-        out.push_str("<tr>");
-        cell(out, "", &sweep.combinations[g.combination as usize].label(&sweep.axes));
-        cell(out, "fail", &g.expectation);
-        cell(out, "", &g.detail);
-        cell(out, "n", &grouped(g.count));
-        cell(out, "n", &grouped(g.runs));
-        cell(out, "n", &value(g.share(), "%"));
-        cell(out, "n", &g.first_seed.to_string());
-        let command = escape(&again(sweep, g.combination as usize, g.first_seed));
-        let _ = writeln!(out, "<td><code>{command}</code></td></tr>");
-    }
-    out.push_str("</table></div>\n");
+    let head =
+        ["setting", "expectation", "seen first", "#runs", "#of", "#share", "#first seed", "again"];
+    let rows = groups.iter().map(|g| {
+        let (c, seed) = (g.combination as usize, g.first_seed);
+        let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
+        let figures = figures.map(|figure| td("n", figure)).concat();
+        let what = td("fail", &g.expectation) + &td("", &g.detail);
+        [setting(sweep, c), what, figures, command(sweep, c, seed)]
+    });
+    page.table(&head, rows);
 }
 
 /// Per measure and setting: median over the seeds, where most lie, the worst, and how often it was better
 /// than the first setting on the same seed.
-fn comparison(out: &mut String, sweep: &Sweep) {
+fn comparison(page: &mut Html, sweep: &Sweep) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {
         (false, _) => "Measures",
         (true, true) => "Compared on the same seeds",
         (true, false) => "Compared",
     };
-    let _ = writeln!(out, "<h2>{heading}</h2>");
+    page.heading(heading);
     if compared {
-        out.push_str(
+        page.markup(
             "<p class=\"soft\">Against the first setting: on the seeds that both were run with. What is \
-             better is said where one direction is good; <code>winstorm measures</code> tells which.</p>\n",
+             better is said where one direction is good; <code>winstorm measures</code> tells which.</p>",
         );
     }
     let mut columns = vec!["measure", "setting", "#runs", "#median", "#10 %", "#90 %", "#worst"];
@@ -217,11 +166,8 @@ fn comparison(out: &mut String, sweep: &Sweep) {
     let (constant, differing): (Vec<Subject>, Vec<Subject>) =
         subjects(sweep).into_iter().partition(|s| s.is_constant(sweep));
     if !differing.is_empty() {
-        head(out, &columns);
-        for subject in &differing {
-            subject_rows(out, sweep, subject, compared);
-        }
-        out.push_str("</table></div>\n");
+        let rows = |s| (0..sweep.combinations.len()).map(move |c| subject_row(sweep, s, c));
+        page.table(&columns, differing.iter().flat_map(rows));
     }
     let figure = |s: &Subject| {
         let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(sweep, c))?;
@@ -229,97 +175,73 @@ fn comparison(out: &mut String, sweep: &Sweep) {
     };
     let same: Vec<String> = constant.iter().filter_map(figure).collect();
     if !same.is_empty() {
-        let same = escape(&same.join(" · "));
-        let _ = writeln!(out, "<p class=\"soft\">The same wherever it was measured: {same}</p>");
+        page.paragraph("soft", &format!("The same wherever it was measured: {}", same.join(" · ")));
     }
 }
 
-fn subject_rows(out: &mut String, sweep: &Sweep, subject: &Subject, compared: bool) {
+fn subject_row(sweep: &Sweep, subject: &Subject, c: usize) -> Vec<String> {
     let count = sweep.combinations.len();
-    for c in 0..count {
-        out.push_str("<tr>");
-        if c == 0 {
-            let _ = write!(out, "<td rowspan=\"{count}\">{}</td>", escape(&subject.name));
+    let name = || format!("<td rowspan=\"{count}\">{}</td>", escape(&subject.name));
+    let mut row = Vec::from_iter((c == 0).then(name));
+    row.extend((count > 1).then(|| setting(sweep, c)));
+    let figure = |v: Option<f64>| td("n", v.map_or(String::new(), |v| value(v, &subject.unit)));
+    match subject.spread(sweep, c) {
+        None => row.extend([td("n", 0), td("", "").repeat(4)]),
+        Some(s) => {
+            row.push(td("n", grouped(s.n)));
+            row.extend([Some(s.median), Some(s.p10), Some(s.p90), s.worst].map(figure));
         }
-        if compared {
-            cell(out, "", &sweep.combinations[c].label(&sweep.axes));
-        }
-        match subject.spread(sweep, c) {
-            None => out.push_str("<td class=\"n\">0</td><td></td><td></td><td></td><td></td>"),
-            Some(s) => {
-                cell(out, "n", &grouped(s.n));
-                for figure in [Some(s.median), Some(s.p10), Some(s.p90), s.worst] {
-                    cell(out, "n", &figure.map_or(String::new(), |v| value(v, &subject.unit)));
-                }
-            }
-        }
-        if compared {
-            let text = match (c, subject.against(sweep, 0, c)) {
-                (0, _) | (_, (_, _, 0)) => String::new(),
-                (_, (0, 0, both)) => format!("the same on {both}"),
-                (_, (less, more, both)) => match subject.better {
-                    Better::Less => format!("better on {less}, worse on {more} of {both}"),
-                    Better::More => format!("better on {more}, worse on {less} of {both}"),
-                    Better::Neither => format!("less on {less}, more on {more} of {both}"),
-                },
-            };
-            cell(out, "n", &text);
-        }
-        out.push_str("</tr>\n");
     }
+    if count > 1 {
+        let text = match (c, subject.against(sweep, 0, c)) {
+            (0, _) | (_, (_, _, 0)) => String::new(),
+            (_, (0, 0, both)) => format!("the same on {both}"),
+            (_, (less, more, both)) => match subject.better {
+                Better::Less => format!("better on {less}, worse on {more} of {both}"),
+                Better::More => format!("better on {more}, worse on {less} of {both}"),
+                Better::Neither => format!("less on {less}, more on {more} of {both}"),
+            },
+        };
+        row.push(td("n", text));
+    }
+    row
 }
 
-fn expectations(out: &mut String, sweep: &Sweep) {
+fn expectations(page: &mut Html, sweep: &Sweep) {
     if sweep.expectations.is_empty() {
         return;
     }
-    out.push_str("<h2>Expectations</h2>\n");
-    head(out, &["expectation", "setting", "#held", "#failed", "#not judged"]);
+    page.heading("Expectations");
+    let mut rows = Vec::new();
     for (id, name) in sweep.expectations.iter().enumerate() {
-        for (c, combination) in sweep.combinations.iter().enumerate() {
+        for c in 0..sweep.combinations.len() {
             let count = |wanted: Verdict| {
                 let rows = sweep.rows_of(c).iter().flat_map(|row| &row.judged);
                 rows.filter(|(e, verdict)| *e as usize == id && *verdict == wanted).count() as u64
             };
-            let [held, failed, open] =
-                [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count);
-            if held + failed + open == 0 {
-                continue; // this setting has no such expectation
+            match [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count) {
+                [0, 0, 0] => {} // this setting has no such expectation
+                counts => rows.push([td("", name), setting(sweep, c), verdicts(counts)]),
             }
-            out.push_str("<tr>");
-            cell(out, "", name);
-            cell(out, "", &combination.label(&sweep.axes));
-            cell(out, "n", &grouped(held));
-            cell(out, if failed > 0 { "n fail" } else { "n" }, &grouped(failed));
-            cell(out, "n", &grouped(open));
-            out.push_str("</tr>\n");
         }
     }
-    out.push_str("</table></div>\n");
+    page.table(&["expectation", "setting", "#held", "#failed", "#not judged"], rows.iter());
     for (id, why) in sweep.never_judged() {
-        let (name, why) = (escape(&sweep.expectations[id as usize]), escape(why));
-        let _ = writeln!(out, "<p class=\"not-judged\">{name}: judged in no run: {why}</p>");
+        let name = &sweep.expectations[id as usize];
+        page.paragraph("not-judged", &format!("{name}: judged in no run: {why}"));
     }
 }
 
-fn failed_runs(out: &mut String, sweep: &Sweep) {
+fn failed_runs(page: &mut Html, sweep: &Sweep) {
     let failed: Vec<_> = sweep.rows.iter().filter(|row| !row.failures.is_empty()).collect();
     if failed.is_empty() {
         return;
     }
-    out.push_str("<h2>Failed runs</h2>\n");
-    head(out, &["setting", "#seed", "what failed", "again"]);
-    for row in failed.iter().take(FAILED_MAX) {
-        out.push_str("<tr>");
-        cell(out, "", &sweep.combinations[row.combination as usize].label(&sweep.axes));
-        cell(out, "n", &row.seed.to_string());
-        cell(out, "", &failed_in(sweep, row));
-        let command = escape(&again(sweep, row.combination as usize, row.seed));
-        let _ = writeln!(out, "<td><code>{command}</code></td></tr>");
-    }
-    out.push_str("</table></div>\n");
-    if failed.len() > FAILED_MAX {
-        let more = grouped((failed.len() - FAILED_MAX) as u64);
-        let _ = writeln!(out, "<p class=\"soft\">and {more} more in failures.csv</p>");
-    }
+    page.heading("Failed runs");
+    let rows = failed.iter().take(FAILED_MAX).map(|row| {
+        let (c, seed) = (row.combination as usize, row.seed);
+        [setting(sweep, c), td("n", seed), td("", failed_in(sweep, row)), command(sweep, c, seed)]
+    });
+    page.table(&["setting", "#seed", "what failed", "again"], rows);
+    page.more(failed.len(), FAILED_MAX, "in failures.csv");
 }

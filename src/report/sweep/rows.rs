@@ -5,11 +5,12 @@
 //! numbered in the order in which the lines first name them.
 
 use super::json::{Fault, Header};
-use super::tables::{packed, unpacked, verdict, word};
-use crate::measure::FaultSpan;
+use super::tables::{packed, unpacked};
 use crate::measure::sampled::Sampled;
 use crate::measure::sweep::{Figures, Row, Sweep};
+use crate::measure::{FaultSpan, Verdict};
 use crate::report::command::sweep_command;
+use crate::report::json::compact;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -17,13 +18,13 @@ use std::path::Path;
 struct Line {
     combination: u32,
     seed: u64,
-    verdict: String,
+    verdict: Verdict,
     digest: String,
     events: u64,
     /// Measures named here for the first time, with their units.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     measures: Vec<(String, String)>,
-    judged: Vec<(u32, String)>,
+    judged: Vec<(u32, Verdict)>,
     failures: Vec<(Option<u32>, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     open: Vec<(u32, String)>,
@@ -43,7 +44,7 @@ pub struct RowWriter {
 impl RowWriter {
     /// The first line, for a sweep without runs.
     pub fn head(sweep: &Sweep) -> String {
-        Header::line(sweep)
+        compact(&Header::of(sweep)) + "\n"
     }
 
     /// The line of the latest run of a sweep that goes on; `faults` are those of the run.
@@ -59,18 +60,18 @@ impl RowWriter {
         let line = Line {
             combination: row.combination,
             seed: row.seed,
-            verdict: word(row.verdict).to_string(),
+            verdict: row.verdict,
             digest: format!("{:016x}", row.digest),
             events: row.events,
             measures,
-            judged: row.judged.iter().map(|(id, v)| (*id, word(*v).to_string())).collect(),
+            judged: row.judged.clone(),
             failures: row.failures.clone(),
             open: row.open.clone(),
             figures: row.figures.iter().map(figures).collect(),
             faults: faults.iter().map(Fault::of).collect(),
             series: row.lines.iter().map(series).collect(),
         };
-        serde_json::to_string(&line).expect("plain data with string keys") + "\n"
+        compact(&line) + "\n"
     }
 }
 
@@ -117,10 +118,8 @@ type Read = (Row, Vec<(String, String)>, Vec<FaultSpan>);
 fn read(line: &str, sweep: &Sweep) -> Option<Read> {
     let line: Line = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
-    let judged = line.judged.iter().map(|(id, word)| Some((*id, verdict(word)?)));
-    let judged: Vec<_> = judged.collect::<Option<_>>()?;
     let open = line.open.iter().map(|(id, _)| *id);
-    let all = judged.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
+    let all = line.judged.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
     let known = (line.combination as usize) < sweep.combinations.len();
     if !known || !all.chain(open).all(expected) {
         return None;
@@ -135,10 +134,10 @@ fn read(line: &str, sweep: &Sweep) -> Option<Read> {
     let row = Row {
         combination: line.combination,
         seed: line.seed,
-        verdict: verdict(&line.verdict)?,
+        verdict: line.verdict,
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
-        judged,
+        judged: line.judged,
         failures: line.failures,
         open: line.open,
         figures: figures.collect(),

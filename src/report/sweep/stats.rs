@@ -1,28 +1,12 @@
 //! Figures over the seeds of a combination.
 
 use crate::measure::catalogue;
+use crate::measure::catalogue::{Rank, rank};
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Figures, Sweep};
-use crate::report::format::{called, grouped, so_many};
+use crate::report::format::{called, grouped, quantile, so_many};
+use serde::Serialize;
 use std::collections::BTreeMap;
-
-/// Beginnings of names in the order in which they matter; what is not named here comes before the last ones.
-const FIRST: [&str; 12] = [
-    "loss.",
-    "fault.",
-    "failover.",
-    "group.",
-    "checkpoint.",
-    "cluster.",
-    "lookup.",
-    "name.",
-    "replication.",
-    "databases.",
-    "browse.",
-    "client.",
-];
-/// What is of use to who looks into a machine, not to who compares settings.
-const LAST: [&str; 5] = ["wins.", "events.", "server.", "host.", "net."];
 
 /// A figure of every run that settings are compared by.
 #[derive(Clone, Debug)]
@@ -53,7 +37,7 @@ pub enum Of {
 }
 
 /// A figure over the seeds of a combination.
-#[derive(Copy, Clone, PartialEq, Debug)]
+#[derive(Copy, Clone, PartialEq, Debug, Serialize)]
 pub struct Spread {
     /// In how many runs it was measured.
     pub n: u64,
@@ -115,19 +99,9 @@ fn each_time(name: &str) -> String {
     }
 }
 
-/// How far down a measure stands.
-fn rank(name: &str) -> usize {
-    let among = |list: &[&str]| list.iter().position(|start| name.starts_with(start));
-    match (among(&FIRST), among(&LAST)) {
-        (Some(i), _) => i,
-        (_, Some(i)) => FIRST.len() + 1 + i,
-        _ => FIRST.len(),
-    }
-}
-
 /// Whether a measure is of use to who looks into a machine only.
 pub fn is_detail(name: &str) -> bool {
-    LAST.iter().any(|start| name.starts_with(start))
+    matches!(rank(name), Rank::Detail(_))
 }
 
 /// Which direction of it is good; of what no run of this version records, nobody knows.
@@ -202,17 +176,10 @@ impl Subject {
     /// many those are.
     pub fn against(&self, sweep: &Sweep, first: usize, second: usize) -> (u64, u64, u64) {
         let (a, b) = (self.by_seed(sweep, first), self.by_seed(sweep, second));
-        let (mut less, mut more, mut both, mut i) = (0, 0, 0, 0);
-        for (seed, value) in b {
-            while a.get(i).is_some_and(|(s, _)| *s < seed) {
-                i += 1;
-            }
-            let Some((_, old)) = a.get(i).filter(|(s, _)| *s == seed) else { continue };
-            both += 1;
-            less += u64::from(value < *old);
-            more += u64::from(value > *old);
-        }
-        (less, more, both)
+        let a = BTreeMap::from_iter(a);
+        let both = || b.iter().filter_map(|(seed, new)| new.partial_cmp(a.get(seed)?));
+        let (less, more) = (both().filter(|it| it.is_lt()), both().filter(|it| it.is_gt()));
+        (less.count() as u64, more.count() as u64, both().count() as u64)
     }
 
     /// Whether all runs have the same figure.
@@ -221,12 +188,6 @@ impl Subject {
         let first = all.next().map(|(_, value)| value);
         all.all(|(_, value)| Some(value) == first)
     }
-}
-
-/// The value that so many thousandths of ascending values do not exceed.
-pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
-    let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
-    values.get(place).copied().unwrap_or(f64::NAN)
 }
 
 #[cfg(test)]

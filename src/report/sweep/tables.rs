@@ -12,7 +12,9 @@ use crate::measure::sampled::{CELLS, Sampled, sample};
 use crate::measure::sweep::{
     Combination, Faults, Figures, Finished, PROGRAM, Row, Sweep, VERSION, distinct,
 };
-use crate::measure::{ExpectationResult, Expected, Measure, RunResult, Verdict};
+use crate::measure::{ExpectationResult, Measure, RunResult, Verdict};
+use crate::report::json::indented;
+use crate::report::summary::verdict_key;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -69,12 +71,8 @@ pub fn measure_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
 
 /// How a run came out, in a word.
 pub fn verdict_of(row: &Row) -> &'static str {
-    match row.verdict {
-        _ if row.failures.iter().any(|(expectation, _)| expectation.is_none()) => "panic",
-        Verdict::Pass => "pass",
-        Verdict::Fail => "fail",
-        Verdict::NotJudged => "not-judged",
-    }
+    let panicked = row.failures.iter().any(|(expectation, _)| expectation.is_none());
+    if panicked { "panic" } else { verdict_key(row.verdict) }
 }
 
 /// What failed in a run, in words: each expectation with what was seen.
@@ -110,7 +108,7 @@ pub fn runs_csv(sweep: &Sweep) -> String {
         ]);
         let mut judged = vec![String::new(); sweep.expectations.len()];
         for (id, verdict) in &row.judged {
-            judged[*id as usize] = word(*verdict).to_string();
+            judged[*id as usize] = verdict_key(*verdict).to_string();
         }
         cells.extend(judged);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
@@ -118,14 +116,6 @@ pub fn runs_csv(sweep: &Sweep) -> String {
         csv::row(&mut out, cells);
     }
     out
-}
-
-pub(super) fn word(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail => "fail",
-        Verdict::NotJudged => "not-judged",
-    }
 }
 
 pub(super) fn verdict(word: &str) -> Option<Verdict> {
@@ -141,7 +131,7 @@ pub(super) fn verdict(word: &str) -> Option<Verdict> {
 pub fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let head = ["combination", "seed", "expectation", "what", "detail", "again", "verdict"];
-    csv::row(&mut out, head.map(String::from));
+    csv::row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
         let open = row.open.iter().map(|(id, why)| (Some(*id), why, Verdict::NotJudged));
@@ -155,7 +145,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
                     what_failed(detail),
                     detail.clone(),
                     super::again(sweep, row.combination as usize, row.seed),
-                    word(verdict).to_string(),
+                    verdict_key(verdict).to_string(),
                 ],
             );
         }
@@ -167,11 +157,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
 /// times v, `-` is no value. There is a row for the whole run, and perhaps one for the time around a fault.
 pub fn series_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
-    csv::row(
-        &mut out,
-        ["combination", "seed", "chart", "line", "unit", "from", "until", "values"]
-            .map(String::from),
-    );
+    csv::row(&mut out, ["combination", "seed", "chart", "line", "unit", "from", "until", "values"]);
     for row in &sweep.rows {
         for s in &row.lines {
             let (combination, seed) = ((row.combination + 1).to_string(), row.seed.to_string());
@@ -187,7 +173,7 @@ pub fn series_csv(sweep: &Sweep) -> String {
 pub fn run_files(result: &RunResult) -> [(String, Vec<u8>); 2] {
     let sweep = whole_run(result);
     [
-        ("run.json".to_string(), Header::text(&sweep).into_bytes()),
+        ("run.json".to_string(), indented(&Header::of(&sweep)).into_bytes()),
         ("series.csv".to_string(), series_csv(&sweep).into_bytes()),
     ]
 }
@@ -217,25 +203,19 @@ fn whole_run(result: &RunResult) -> Sweep {
 
 /// Adds the run that `summary.json` tells of to a sweep without runs.
 fn add_run(sweep: &mut Sweep, summary: &Value) -> Option<()> {
-    let text = |v: &Value| v.as_str().map(str::to_string);
     let seed = summary["seed"].as_u64()?;
     let mut result = RunResult {
         seed,
         digest: u64::from_str_radix(summary["digest"].as_str()?, 16).ok()?,
         events: summary["events"].as_u64()?,
+        expectations: Vec::deserialize(&summary["expectations"]).ok()?,
         ..RunResult::default()
     };
-    for e in summary["expectations"].as_array()? {
-        let (name, detail) = (text(&e["name"])?, text(&e["detail"])?);
-        let kind = Expected::deserialize(&e["kind"]).ok()?;
-        let verdict = verdict(e["verdict"].as_str()?)?;
-        result.expectations.push(ExpectationResult { name, kind, verdict, detail });
-    }
     for (name, m) in summary["measures"].as_object()? {
         let figure = |key: &str| m[key].as_f64().unwrap_or(f64::NAN);
         result.measures.push(Measure {
             name: name.clone(),
-            unit: text(&m["unit"])?,
+            unit: m["unit"].as_str()?.into(),
             n: m["n"].as_u64()?,
             min: figure("min"),
             p50: figure("p50"),
@@ -307,18 +287,26 @@ pub fn read_sweep(
     for (name, unit) in &units {
         sweep.measure_id(name, unit);
     }
-    if single {
+    let places = if single {
         let why = "it is no summary of a run".to_string();
         add_run(&mut sweep, &json).ok_or(ReadError { file: "summary.json", why })?;
-        let places = Places::from([((0, sweep.rows[0].seed), 0)]);
-        read_series(&mut sweep, &places, &csv::read(&text("series.csv")?))?;
-        sweep.finish();
-        return Ok(sweep);
+        Places::from([((0, sweep.rows[0].seed), 0)])
+    } else {
+        read_runs(&mut sweep, &csv::read(&text("runs.csv")?))?
+    };
+    let mut add = |file, what, add: fn(&mut Sweep, usize, &[String]) -> Option<()>| {
+        for (line, cells) in (1..).zip(csv::read(&text(file)?)).skip(1) {
+            if place_of(&places, &cells).and_then(|row| add(&mut sweep, row, &cells)).is_none() {
+                let why = format!("line {line} is no {what} of a run in runs.csv");
+                return Err(ReadError { file, why });
+            }
+        }
+        Ok(())
+    };
+    if !single {
+        add("failures.csv", "failure", add_failure)?;
     }
-    let runs = csv::read(&text("runs.csv")?);
-    let places = read_runs(&mut sweep, &runs)?;
-    read_failures(&mut sweep, &places, &csv::read(&text("failures.csv")?))?;
-    read_series(&mut sweep, &places, &csv::read(&text("series.csv")?))?;
+    add("series.csv", "series", add_series)?;
     sweep.finish();
     Ok(sweep)
 }
@@ -409,49 +397,22 @@ fn read_figures(cells: &[String], measures: &[(usize, bool)]) -> Option<Vec<(u32
     Some(figures)
 }
 
-fn read_failures(
-    sweep: &mut Sweep,
-    places: &Places,
-    table: &[Vec<String>],
-) -> Result<(), ReadError> {
-    for (line, cells) in table.iter().enumerate().skip(1) {
-        let read = || {
-            let row = place_of(places, cells)?;
-            let name = cells.get(2)?;
-            let id = sweep.expectations.iter().position(|n| n == name).map(|i| i as u32);
-            (id.is_some() || name == PROGRAM).then_some(())?;
-            let verdict = verdict(cells.get(6)?)?;
-            Some((row, id, cells.get(4)?.clone(), verdict))
-        };
-        let (row, id, detail, verdict) = read().ok_or_else(|| ReadError {
-            file: "failures.csv",
-            why: format!("line {} is no failure of a run in runs.csv", line + 1),
-        })?;
-        match (verdict, id) {
-            (Verdict::NotJudged, Some(id)) => sweep.rows[row].open.push((id, detail)),
-            _ => sweep.rows[row].failures.push((id, detail)),
-        }
+fn add_failure(sweep: &mut Sweep, row: usize, cells: &[String]) -> Option<()> {
+    let [_, _, name, _, detail, _, word] = cells.first_chunk()?.clone();
+    let id = sweep.expectations.iter().position(|n| *n == name).map(|i| i as u32);
+    match (verdict(&word)?, id) {
+        (_, None) if name != PROGRAM => return None,
+        (Verdict::NotJudged, Some(id)) => sweep.rows[row].open.push((id, detail)),
+        _ => sweep.rows[row].failures.push((id, detail)),
     }
-    Ok(())
+    Some(())
 }
 
-fn read_series(sweep: &mut Sweep, places: &Places, table: &[Vec<String>]) -> Result<(), ReadError> {
-    for (line, cells) in table.iter().enumerate().skip(1) {
-        let read = || {
-            let row = place_of(places, cells)?;
-            let [chart, line, unit] =
-                [cells.get(2)?, cells.get(3)?, cells.get(4)?].map(String::clone);
-            let [from, until] = [cells.get(5)?, cells.get(6)?].map(|cell| cell.parse().ok());
-            let values = unpacked(cells.get(7)?)?;
-            Some((row, Sampled { chart, line, unit, from: from?, until: until?, values }))
-        };
-        let (row, sampled) = read().ok_or_else(|| ReadError {
-            file: "series.csv",
-            why: format!("line {} is no series of a run in runs.csv", line + 1),
-        })?;
-        sweep.rows[row].lines.push(sampled);
-    }
-    Ok(())
+fn add_series(sweep: &mut Sweep, row: usize, cells: &[String]) -> Option<()> {
+    let [_, _, chart, line, unit, from, until, values] = cells.first_chunk()?.clone();
+    let (from, until, values) = (from.parse().ok()?, until.parse().ok()?, unpacked(&values)?);
+    sweep.rows[row].lines.push(Sampled { chart, line, unit, from, until, values });
+    Some(())
 }
 
 fn place_of(places: &Places, cells: &[String]) -> Option<usize> {

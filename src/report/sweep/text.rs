@@ -2,15 +2,14 @@
 //! repeat it, the measures that differ, and where the files are.
 
 use super::json::tally;
-use super::losses;
 use super::page::facts;
 use super::stats::{Subject, is_detail, subjects};
-use super::{again, missing};
+use super::{again, losses, missing};
 use crate::measure::sweep::Sweep;
 use crate::report::format::{duration, grouped, seconds_per, so_many, value};
 use crate::report::summary::{
-    Extras, Paint, Style, WIDTH_MIN, columns, file_lines, heading, one_line, verdict_paint,
-    verdict_word, wrap,
+    Extras, Paint, Style, WIDTH_MIN, columns, files, hanging, heading, more, one_line,
+    verdict_paint, verdict_word, wrap,
 };
 
 /// More kinds of failures than this are in the files.
@@ -34,10 +33,8 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     let title = style.paint(Paint::Strong, &one_line(&sweep.title));
     out.push_str(&format!("{word}  {title}\n"));
     let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
-    for line in wrap(&(one_line(&facts(sweep)) + &wall), style.width - 6) {
-        out.push_str(&format!("      {line}\n"));
-    }
-    for line in missing(sweep).iter().flat_map(|text| wrap(text, style.width - 6)) {
+    out.push_str(&format!("      {}\n", hanging(&(facts(sweep) + &wall), 6, style.width)));
+    for line in missing(sweep).iter().flat_map(|text| wrap(text.split(' '), " ", style.width - 6)) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &line)));
     }
     // In one line each, however long: a broken one cannot be pasted.
@@ -52,10 +49,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     if !extras.files.is_empty() {
         out.push('\n');
     }
-    for (i, line) in file_lines(&extras.files, style).iter().enumerate() {
-        let label = if i == 0 { "files" } else { "" };
-        out.push_str(&format!("{}  {line}\n", style.paint(Paint::Dim, &format!("{label:5}"))));
-    }
+    files(&mut out, &extras.files, style);
     out
 }
 
@@ -114,15 +108,13 @@ fn settings(out: &mut String, sweep: &Sweep, style: Style) {
     let rows: Vec<Vec<String>> = (0..sweep.combinations.len())
         .take(SETTINGS_MAX)
         .map(|c| {
-            let (passed, failed, not_judged) = tally(sweep, c);
+            let [passed, failed, not_judged] = tally(sweep, c);
             let counts = [passed + failed + not_judged, passed, failed, not_judged].map(grouped);
             [name(sweep, c)].into_iter().chain(counts).collect()
         })
         .collect();
     table(out, &["settings", "runs", "passed", "failed", "not judged"], &rows, style);
-    if sweep.combinations.len() > SETTINGS_MAX {
-        out.push_str(&format!("  and {} more\n", sweep.combinations.len() - SETTINGS_MAX));
-    }
+    more(out, sweep.combinations.len(), SETTINGS_MAX, "");
 }
 
 fn failures(out: &mut String, sweep: &Sweep, style: Style) {
@@ -142,13 +134,7 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
             value(g.share(), "%"),
             g.first_seed
         );
-        let lines = wrap(&what, style.width - 8);
-        out.push_str(&format!("  {}  ", style.paint(Paint::Bad, "FAIL")));
-        out.push_str(&lines.join("\n        "));
-        out.push('\n');
-        for line in wrap(&one_line(&g.detail), style.width - 8) {
-            out.push_str(&format!("        {line}\n"));
-        }
+        finding(out, (Paint::Bad, "FAIL"), [&what, &g.detail], style);
         let command = again(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("        {command}\n"));
     }
@@ -156,6 +142,13 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
         let more = so_many((groups.len() - FAILURES_MAX) as u64, "more kind");
         out.push_str(&format!("  and {more}\n"));
     }
+}
+
+/// A verdict, beside it what it is about, and below that what was seen.
+fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], style: Style) {
+    let indent = verdict.len() + 4;
+    let [what, seen] = texts.map(|text| hanging(text, indent, style.width));
+    out.push_str(&format!("  {}  {what}\n{:indent$}{seen}\n", style.paint(paint, verdict), ""));
 }
 
 /// Which expectations no run could judge, and why.
@@ -166,17 +159,9 @@ fn never_judged(out: &mut String, sweep: &Sweep, style: Style) {
     }
     heading(out, "judged in no run", style);
     for (id, why) in open.iter().take(FAILURES_MAX) {
-        let name = one_line(&sweep.expectations[*id as usize]);
-        out.push_str(&format!("  {}  ", style.paint(Paint::Open, "not judged")));
-        out.push_str(&wrap(&name, style.width - 14).join("\n              "));
-        out.push('\n');
-        for line in wrap(&one_line(why), style.width - 14) {
-            out.push_str(&format!("              {line}\n"));
-        }
+        finding(out, (Paint::Open, "not judged"), [&sweep.expectations[*id as usize], why], style);
     }
-    if open.len() > FAILURES_MAX {
-        out.push_str(&format!("  and {} more\n", open.len() - FAILURES_MAX));
-    }
+    more(out, open.len(), FAILURES_MAX, "");
 }
 
 /// What the settings cost, side by side.
@@ -248,7 +233,5 @@ fn measures(out: &mut String, sweep: &Sweep, style: Style) {
         rows.iter_mut().for_each(|row| drop(row.drain(2..4)));
     }
     table(out, &head, &rows, style);
-    if all.len() > most {
-        out.push_str(&format!("  and {} more in the files\n", all.len() - most));
-    }
+    more(out, all.len(), most, " in the files");
 }

@@ -15,6 +15,7 @@ mod witness;
 pub(crate) mod words;
 
 use crate::measure::Heading;
+use crate::measure::catalogue::Rank;
 use crate::protocols::Protocol;
 use crate::scenario::Watching;
 
@@ -31,6 +32,8 @@ pub(crate) static WINS: Protocol = Protocol {
         witness: witness::witness,
         watcher: measures::watcher,
         measures: &[(Heading::Servers, measures::MEASURES)],
+        ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
+        charts: &[("queue", "Queue length", "requests waiting")],
         events: news::events,
         rules: None,
     },
