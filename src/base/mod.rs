@@ -6,6 +6,7 @@ mod bytes;
 mod digest;
 mod machine;
 mod prefetch;
+mod profile;
 mod rng;
 mod schedule;
 #[cfg(test)]
@@ -17,6 +18,7 @@ pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use machine::{ByteRange, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::prefetch;
+pub(crate) use profile::profile;
 pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[cfg(test)]

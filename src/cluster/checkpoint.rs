@@ -259,7 +259,7 @@ impl Checkpoints {
                     // Between the first reading and now something may have changed.
                     self.save(at, SaveCause::Added, step);
                 } else {
-                    self.write(at, &adding.bytes, step);
+                    self.write(at, adding.bytes, step);
                 }
             }
             (Ok(()), None) => answer(adding.asker, Err(errors::FILE_NOT_FOUND), step),
@@ -268,7 +268,7 @@ impl Checkpoints {
     }
 
     /// The registry answers.
-    pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply<'_>, step: &mut Step<'_>) {
+    pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply, step: &mut Step<'_>) {
         if ticket.number & WATCH != 0 {
             return self.signalled((ticket.number & !WATCH) as usize, step);
         }
@@ -292,11 +292,11 @@ impl Checkpoints {
     }
 
     /// The key that is being added was read for the first time: into the list with it, or a refusal.
-    fn first_read(&mut self, number: u32, reply: RegistryReply<'_>, step: &mut Step<'_>) {
+    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut Step<'_>) {
         let Some(adding) = self.adding.get_mut(&number) else { return };
         match reply {
             RegistryReply::Saved(Ok(bytes)) => {
-                adding.bytes = bytes.to_vec();
+                adding.bytes = bytes;
                 let update = Update::Database(adding.changes.clone());
                 step.notice(Notice::Propose { asker: Asker::Checkpoints(number), update });
             }
@@ -328,9 +328,8 @@ impl Checkpoints {
                 let slot = self.slot(at);
                 (slot.doing, slot.ticket) = (Doing::Restoring(digest), number);
                 let key = slot.listed.key.clone();
-                let range = step.out.write(|out| out.extend_from_slice(&bytes));
                 let ticket = Ticket { part: Part::Checkpoints, number };
-                step.registry(ticket, RegistryAction::Restore { key, bytes: range, checked });
+                step.registry(ticket, RegistryAction::Restore { key, bytes, checked });
             }
             (Doing::Reading, QuorumFileResult::Missing) => {
                 // Lost with its disk or folder: the node keeps what it has, and nobody is told.
@@ -429,11 +428,11 @@ impl Checkpoints {
         step.registry(Ticket { part: Part::Checkpoints, number }, RegistryAction::Save(key));
     }
 
-    fn write(&mut self, at: usize, bytes: &[u8], step: &mut Step<'_>) {
-        let digest = hash_bytes(bytes);
+    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut Step<'_>) {
+        let digest = hash_bytes(&bytes);
         let operation = match step.config.profile.checkpoint_atomic {
-            true => QuorumFileOperation::Replace(bytes.to_vec()),
-            false => QuorumFileOperation::Overwrite(bytes.to_vec()),
+            true => QuorumFileOperation::Replace(bytes),
+            false => QuorumFileOperation::Overwrite(bytes),
         };
         let slot = self.slot(at);
         slot.doing = Doing::Writing(digest);

@@ -1,22 +1,15 @@
 //! One node's checkpoints over a real registry, with a quorum whose files are slow, full or gone.
 
 use super::*;
-use crate::base::{Now, Outbox, Stream, Streams, WallTime};
+use crate::base::{Stream, Streams};
+use crate::cluster::tests::devices::{ME, NodeKeys, path};
+use crate::cluster::tests::lab::{Around, Lab, cluster};
 use crate::cluster::{
-    ClusterConfig, ClusterError, ClusterOutput, ClusterProfile, NodeConfig, NodeId, Part,
-    QuorumKind, RegistryAction, RegistryReply, ResourceId, Ticket, Update,
+    ClusterError, ClusterOutput, ClusterProfile, NodeId, RegistryReply, ResourceId, Ticket, Update,
 };
-use crate::registry::{
-    Caller, Checks, Registry, Restore, Rights, Security, Value, WatchFilter, WatchId,
-};
+use crate::registry::{Registry, Restore, Rights, Security, Value};
 use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::VecDeque;
-
-const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
-
-fn path(text: &str) -> KeyPath {
-    KeyPath::parse(text).expect("a path")
-}
 
 /// Something that is done with the checkpoints.
 type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Step<'_>) + 'a>;
@@ -30,21 +23,32 @@ enum Tear {
     Whole,
 }
 
-struct Lab {
-    config: ClusterConfig,
+type CheckpointLab = Lab<AroundCheckpoints>;
+
+#[derive(Default)]
+struct AroundCheckpoints {
     parts: Checkpoints,
-    registry: Registry,
-    watches: BTreeMap<WatchId, u32>,
     files: BTreeMap<String, Vec<u8>>,
     /// File operations that wait for the disk.
     disk: VecDeque<(Ticket, String, QuorumFileOperation)>,
     full: bool,
-    now: SimTime,
     restored: Vec<ResourceId>,
     saved: Vec<ResourceId>,
-    events: Vec<u16>,
     answers: Vec<(u32, Result<(), ClusterError>)>,
     listed: Vec<Listed>,
+    keys: NodeKeys,
+}
+
+impl Around for AroundCheckpoints {
+    type Later = ();
+
+    fn happen(lab: &mut CheckpointLab, (): ()) {
+        lab.act(|parts, step| parts.on_deadline(step));
+    }
+
+    fn deadline(&self) -> Option<(SimTime, ())> {
+        self.parts.next_deadline().map(|at| (at, ()))
+    }
 }
 
 const KEY: &str = "Software\\Inventory";
@@ -54,33 +58,10 @@ fn listed(number: u32, key: &str) -> Listed {
     Listed { resource: R, number, key: path(key), file: format!("MSCS\\{{3}}\\{number:08}.CPT") }
 }
 
-impl Lab {
-    fn new(profile: ClusterProfile, keys: &[&str]) -> Lab {
-        let config = ClusterConfig {
-            name: "mars".into(),
-            profile,
-            nodes: vec![NodeConfig { name: "a".into(), addresses: Vec::new() }],
-            networks: Vec::new(),
-            disks: Vec::new(),
-            quorum: QuorumKind::Local,
-            groups: Vec::new(),
-            resources: Vec::new(),
-        };
-        let mut lab = Lab {
-            config,
-            parts: Checkpoints::default(),
-            registry: Registry::with_hives(),
-            watches: BTreeMap::new(),
-            files: BTreeMap::new(),
-            disk: VecDeque::new(),
-            full: false,
-            now: SimTime::ZERO,
-            restored: Vec::new(),
-            saved: Vec::new(),
-            events: Vec::new(),
-            answers: Vec::new(),
-            listed: (1..).zip(keys).map(|(number, key)| listed(number, key)).collect(),
-        };
+impl CheckpointLab {
+    fn new(profile: ClusterProfile, keys: &[&str]) -> CheckpointLab {
+        let mut lab = Lab::of(AroundCheckpoints::default(), cluster(1, 0, 0, profile), 0);
+        lab.listed = (1..).zip(keys).map(|(number, key)| listed(number, key)).collect();
         lab.load();
         lab
     }
@@ -95,11 +76,7 @@ impl Lab {
     }
 
     fn act_boxed(&mut self, act: Act<'_>) {
-        let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
-        let now = Now { time: self.now, wall: WallTime::NEVER };
-        let mut step =
-            Step { now, config: &self.config, me: NodeId(1), out: &mut out, notices: &mut notices };
-        act(&mut self.parts, &mut step);
+        let (out, notices) = self.turn(NodeId(1), |around, step| act(&mut around.parts, step));
         for notice in notices {
             match notice {
                 Notice::QuorumFile { ticket, path, operation } => {
@@ -123,58 +100,24 @@ impl Lab {
         for output in &out.items {
             match output {
                 ClusterOutput::Registry { ticket, action } => {
-                    self.registry_action(*ticket, action, &out);
+                    if let Some(reply) = self.keys.act(*ticket, action) {
+                        self.act(|parts, step| parts.registry(*ticket, reply, step));
+                    }
                 }
-                ClusterOutput::Log(event) => self.events.push(event.id()),
-                ClusterOutput::Observe(_) => {}
+                ClusterOutput::Log(_) | ClusterOutput::Observe(_) => {}
                 other => panic!("{other:?}"),
             }
         }
     }
 
-    fn registry_action(
-        &mut self,
-        ticket: Ticket,
-        action: &RegistryAction,
-        out: &Outbox<ClusterOutput>,
-    ) {
-        match action {
-            RegistryAction::Save(key) => {
-                let saved = self.registry.save(key, ME);
-                let reply = RegistryReply::Saved(match &saved {
-                    Ok(bytes) => Ok(bytes),
-                    Err(error) => Err(error.clone()),
-                });
-                self.act(|parts, step| parts.registry(ticket, reply, step));
-            }
-            RegistryAction::Restore { key, bytes, checked } => {
-                let checks = if *checked { Checks::All } else { Checks::None };
-                let how = Restore { checks, ..Restore::by(ME) };
-                let done = self.registry.restore(key, out.bytes(*bytes), &how);
-                let reply = RegistryReply::Restored(done.map(drop));
-                self.act(|parts, step| parts.registry(ticket, reply, step));
-            }
-            RegistryAction::Watch(key) => {
-                self.watches.retain(|_, number| *number != ticket.number);
-                let watch = self.registry.watch(key, true, WatchFilter::ALL).expect("a watch");
-                self.watches.insert(watch, ticket.number);
-            }
-            RegistryAction::Unwatch => self.watches.retain(|_, number| *number != ticket.number),
-            other => panic!("{other:?}"),
-        }
-    }
-
     fn signals(&mut self) {
-        for watch in self.registry.take_signals() {
-            if let Some(&number) = self.watches.get(&watch) {
-                let ticket = Ticket { part: Part::Checkpoints, number };
-                self.act(|parts, step| parts.registry(ticket, RegistryReply::Changed, step));
-            }
+        for ticket in self.keys.signals() {
+            self.act(|parts, step| parts.registry(ticket, RegistryReply::Changed, step));
         }
     }
 
     fn set(&mut self, key: &str, value: u32) {
-        self.registry.set(&path(key), "v", Value::Dword(value)).expect("a value");
+        self.keys.set(key, value);
         self.signals();
     }
 
@@ -182,17 +125,17 @@ impl Lab {
     fn fill(&mut self, value: u32) {
         for name in 'a'..='p' {
             let name = name.to_string();
-            self.registry.set(&path(KEY), &name, Value::Dword(value)).expect("a value");
+            self.keys.registry.set(&path(KEY), &name, Value::Dword(value)).expect("a value");
         }
         self.signals();
     }
 
     fn digest(&self) -> u64 {
-        self.registry.digest(&path(KEY))
+        self.keys.registry.digest(&path(KEY))
     }
 
     fn get(&self, key: &str) -> Option<u32> {
-        self.registry.get(&path(key), "v").map(|value| value.as_dword().expect("a number"))
+        self.keys.get(key)
     }
 
     /// The disk ends its oldest operation.
@@ -235,8 +178,8 @@ impl Lab {
     }
 
     /// Another node with the same disk and an older state of the key.
-    fn other_node(&self) -> Lab {
-        let mut other = Lab::new(self.config.profile.clone(), &[KEY]);
+    fn other_node(&self) -> CheckpointLab {
+        let mut other = CheckpointLab::new(self.config.profile.clone(), &[KEY]);
         other.fill(999);
         other.files.clone_from(&self.files);
         other
@@ -253,9 +196,9 @@ impl Lab {
     fn rest(&mut self) {
         loop {
             while self.disk_step() {}
-            let Some(due) = self.parts.next_deadline() else { break };
-            self.now = self.now.max(due);
-            self.act(|parts, step| parts.on_deadline(step));
+            if !self.step(SimTime(u64::MAX)) {
+                break;
+            }
         }
     }
 
@@ -308,15 +251,15 @@ fn mixture(mut old: Vec<u8>, new: Vec<u8>, tear: Tear) -> Vec<u8> {
     old
 }
 
-fn lab() -> Lab {
-    let mut lab = Lab::new(ClusterProfile::w2k(4), &[KEY]);
+fn lab() -> CheckpointLab {
+    let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[KEY]);
     lab.set(KEY, 1);
     lab
 }
 
 #[test]
 fn the_four_conditions() {
-    let mut lab = Lab::new(ClusterProfile::w2k(4), &[]);
+    let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
     lab.act(|parts, step| {
         parts.add(Asker::Control(77), listed(1, "Software\\Added"), Vec::new(), false, step);
@@ -354,7 +297,7 @@ fn a_change_during_a_save_is_saved_too() {
 fn a_watch_that_is_armed_late_misses_a_change() {
     let mut profile = ClusterProfile::w2k(4);
     profile.planted.late_rearm = true;
-    let mut lab = Lab::new(profile, &[KEY]);
+    let mut lab = CheckpointLab::new(profile, &[KEY]);
     lab.set(KEY, 1);
     lab.online();
     lab.set(KEY, 10);
@@ -385,11 +328,11 @@ fn a_key_that_is_held_open_keeps_what_it_holds_and_event_1024_is_logged() {
     lab.online();
     lab.offline(true);
     lab.set(KEY, 2);
-    let handle = lab.registry.open(&path(KEY), "winlogon").expect("a handle");
+    let handle = lab.keys.registry.open(&path(KEY), "winlogon").expect("a handle");
     lab.online();
-    assert_eq!((lab.get(KEY), lab.events.as_slice()), (Some(2), [1024].as_slice()));
+    assert_eq!((lab.get(KEY), lab.event_ids().as_slice()), (Some(2), [1024].as_slice()));
     // The stale content is the truth from now on (Q316772).
-    lab.registry.close(handle).expect("an open handle");
+    lab.keys.registry.close(handle).expect("an open handle");
     lab.offline(true);
     assert_eq!(lab.saved_value(1), Some(2));
 }
@@ -400,9 +343,9 @@ fn a_key_closed_to_the_service_is_event_1024() {
     lab.online();
     lab.offline(true);
     let only = Security::of([("administrators", Rights::FULL)]);
-    lab.registry.set_security(&path(KEY), Some(only)).expect("a descriptor");
+    lab.keys.registry.set_security(&path(KEY), Some(only)).expect("a descriptor");
     lab.online();
-    assert_eq!(lab.events, [1024]);
+    assert_eq!(lab.event_ids(), [1024]);
 }
 
 #[test]
@@ -414,7 +357,7 @@ fn a_full_disk_is_event_1080_and_tried_again() {
     lab.now = lab.parts.next_deadline().expect("a save");
     lab.act(|parts, step| parts.on_deadline(step));
     while lab.disk_step() {}
-    assert_eq!(lab.events, [1080]);
+    assert_eq!(lab.event_ids(), [1080]);
     lab.full = false;
     lab.rest();
     assert_eq!(lab.saved_value(1), Some(5));
@@ -438,13 +381,13 @@ fn a_failed_resource_is_not_saved() {
 fn a_file_that_is_missing_leaves_the_key_alone() {
     let mut lab = lab();
     lab.online();
-    assert_eq!((lab.get(KEY), lab.events.len()), (Some(1), 0));
+    assert_eq!((lab.get(KEY), lab.event_ids().len()), (Some(1), 0));
 }
 
 /// Three saves after the first, the last of them when the resource is taken offline; power fails at one.
 /// What the key held at the save before, what it holds, and what another node restores then.
-fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], Lab) {
-    let mut lab = Lab::new(profile.clone(), &[KEY]);
+fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], CheckpointLab) {
+    let mut lab = CheckpointLab::new(profile.clone(), &[KEY]);
     lab.fill(100);
     lab.online();
     let mut held = [0; 2];
@@ -474,7 +417,7 @@ fn a_power_cut_at_any_save_leaves_the_old_state_or_the_new() {
             {
                 let (held, other) = cut_at(&profile, save, tear);
                 assert_eq!(other.digest(), held[place], "save {save}, {tear:?}");
-                assert_eq!(other.events, [0; 0], "save {save}, {tear:?}");
+                assert_eq!(other.event_ids(), [0; 0], "save {save}, {tear:?}");
             }
         }
     }
@@ -493,12 +436,13 @@ fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
             let (_, other) = cut_at(&ClusterProfile::nt40(6), save, tear);
             let value = |name| {
                 other
+                    .keys
                     .registry
                     .get(&path(KEY), name)
                     .map(|value| value.as_dword().expect("a number"))
             };
             assert_eq!([value("a"), value("p")], [Some(a), Some(p)], "save {save}, {tear:?}");
-            assert_eq!(other.events, [0; 0], "save {save}, {tear:?}");
+            assert_eq!(other.event_ids(), [0; 0], "save {save}, {tear:?}");
         }
     }
 }
@@ -507,7 +451,7 @@ fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
 fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
     // Without checks only the first six bytes matter: who wrote this, and in which version of the format.
     for (profile, known) in [(ClusterProfile::w2k(4), usize::MAX), (ClusterProfile::nt40(6), 6)] {
-        let mut lab = Lab::new(profile, &[KEY]);
+        let mut lab = CheckpointLab::new(profile, &[KEY]);
         lab.fill(1);
         lab.online();
         lab.offline(true);
@@ -520,13 +464,17 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
             lab.files.insert(file.clone(), damaged);
             lab.fill(2);
             let own = lab.digest();
-            lab.events.clear();
+            lab.log.clear();
             lab.online();
             if at < known {
-                assert_eq!((lab.digest(), lab.events.as_slice()), (own, &[1024][..]), "byte {at}");
+                assert_eq!(
+                    (lab.digest(), lab.event_ids().as_slice()),
+                    (own, &[1024][..]),
+                    "byte {at}"
+                );
             } else {
                 assert_ne!(lab.digest(), own, "byte {at}");
-                assert_eq!(lab.events, [0; 0], "byte {at}");
+                assert_eq!(lab.event_ids(), [0; 0], "byte {at}");
                 mixtures += usize::from(lab.digest() != saved);
             }
             lab.offline(false);
@@ -541,12 +489,12 @@ fn two_resources_with_one_key_take_what_is_the_others() {
     const S: ResourceId = ResourceId(4);
     let of_s = Listed { resource: S, file: "MSCS\\{4}\\00000001.CPT".into(), ..listed(1, KEY) };
     let mut lab = lab();
-    lab.registry.set(&path(KEY), "mine", Value::Dword(1)).expect("a value");
+    lab.keys.registry.set(&path(KEY), "mine", Value::Dword(1)).expect("a value");
     lab.online();
     lab.set(KEY, 2);
     lab.rest();
     // The other resource comes from another node, where the key held something else.
-    let mut there = Lab::new(ClusterProfile::w2k(4), &[]);
+    let mut there = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     there.listed.push(of_s.clone());
     there.load();
     there.set(KEY, 100);
@@ -557,8 +505,8 @@ fn two_resources_with_one_key_take_what_is_the_others() {
     lab.load();
     lab.online_of(S);
     lab.rest();
-    let mine = |lab: &Lab| {
-        lab.registry.get(&path(KEY), "mine").map(|value| value.as_dword().expect("a number"))
+    let mine = |lab: &CheckpointLab| {
+        lab.keys.registry.get(&path(KEY), "mine").map(|value| value.as_dword().expect("a number"))
     };
     assert_eq!((lab.get(KEY), mine(&lab)), (Some(100), None), "it is overwritten");
     assert_eq!(lab.saved_value(1), Some(2), "but not yet in the file of the first");
@@ -605,7 +553,7 @@ fn who_still_saves_what_was_deleted_deletes_it_too() {
 
 #[test]
 fn a_key_that_is_not_there_cannot_be_added() {
-    let mut lab = Lab::new(ClusterProfile::w2k(4), &[]);
+    let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.act(|parts, step| {
         parts.add(Asker::Control(1), listed(1, "Software\\None"), Vec::new(), true, step)
     });
@@ -618,7 +566,7 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
     for seed in 0..2000 {
         let mut chance: Stream = Streams::new(seed).stream("lab");
         let keys = [KEY, "Software\\Other"];
-        let mut lab = Lab::new(ClusterProfile::w2k(4), &keys);
+        let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &keys);
         keys.iter().for_each(|key| lab.set(key, 0));
         let mut online = false;
         let mut expected: [Option<u32>; 2] = [None, None];

@@ -211,20 +211,17 @@ impl DiskDriver {
             if !it.held || it.renewing.is_some() {
                 continue;
             }
-            if it.yielded {
-                let ticket = next_ticket(&mut self.commands, *disk);
-                it.renewing = Some((ticket.number, now));
-                step.scsi(ticket, *disk, ScsiCommand::Test);
-                continue;
-            }
+
             // Whoever slept longer than a challenger waits may have lost the disk, even if it is free again.
-            if profile.late_renewal_is_loss && now.since(it.renewed) >= profile.challenge_wait {
+            let slept = now.since(it.renewed) >= profile.challenge_wait;
+            if profile.late_renewal_is_loss && slept && !it.yielded {
                 late.push(*disk);
                 continue;
             }
             let ticket = next_ticket(&mut self.commands, *disk);
             it.renewing = Some((ticket.number, now));
-            step.scsi(ticket, *disk, ScsiCommand::Reserve);
+            let command = if it.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
+            step.scsi(ticket, *disk, command);
         }
         for disk in late {
             step.log(ClusterEvent::ReservationLost { disk });

@@ -97,14 +97,14 @@ pub enum ClusterInput<'a> {
         /// The operation's ticket.
         ticket: Ticket,
         /// How it ended.
-        result: FileResult<'a>,
+        result: FileResult,
     },
     /// An answer of the registry.
     Registry {
         /// The request's ticket.
         ticket: Ticket,
         /// The answer.
-        reply: RegistryReply<'a>,
+        reply: RegistryReply,
     },
     /// Something happened to a resource on this node.
     Resource {
@@ -230,6 +230,9 @@ pub enum ScsiResult {
     Corrupt,
 }
 
+/// The node's own copy of the cluster database, below `%SystemRoot%\Cluster`.
+pub const CLUSDB: &str = "CLUSDB";
+
 /// Where a file is.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Place {
@@ -249,11 +252,11 @@ pub enum FileOperation {
     /// Read it whole.
     Read,
     /// Put these bytes in its place, all or nothing.
-    Replace(ByteRange),
+    Replace(Vec<u8>),
     /// Overwrite it in place; a power cut can leave a mixture.
-    Overwrite(ByteRange),
+    Overwrite(Vec<u8>),
     /// Add these bytes to its end, durable when answered.
-    Append(ByteRange),
+    Append(Vec<u8>),
     /// Remove it, if it is there.
     Delete,
     /// Remove every file below this path.
@@ -267,15 +270,22 @@ pub enum FileOperation {
     Unlock,
 }
 
+impl FileOperation {
+    /// Puts bytes in a file's place: all or nothing if `atomic`.
+    pub(super) fn put(bytes: Vec<u8>, atomic: bool) -> FileOperation {
+        if atomic { FileOperation::Replace(bytes) } else { FileOperation::Overwrite(bytes) }
+    }
+}
+
 /// How a file operation ended.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum FileResult<'a> {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum FileResult {
     /// Well.
     Done,
     /// What it holds; `None` if there is no such file.
-    Content(Option<&'a [u8]>),
+    Content(Option<Vec<u8>>),
     /// Names, sorted.
-    Names(&'a [String]),
+    Names(Vec<String>),
     /// Another node has opened the file for itself alone (error 32).
     Locked,
     /// The disk is full (error 112).
@@ -294,7 +304,7 @@ pub enum RegistryAction {
         /// The key.
         key: KeyPath,
         /// The saved bytes.
-        bytes: ByteRange,
+        bytes: Vec<u8>,
         /// Whether a file whose checksum is wrong is refused; NT 4.0 loads what it can read.
         checked: bool,
     },
@@ -305,14 +315,14 @@ pub enum RegistryAction {
     /// The cluster hive (`HKLM\Cluster`) has changed so: for those who look at it there.
     ClusterHive(Vec<DbChange>),
     /// The cluster hive is another one altogether: these bytes.
-    LoadClusterHive(ByteRange),
+    LoadClusterHive(Vec<u8>),
 }
 
 /// An answer of the node's registry.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum RegistryReply<'a> {
+pub enum RegistryReply {
     /// The saved subtree, or why it cannot be saved.
-    Saved(Result<&'a [u8], RegistryError>),
+    Saved(Result<Vec<u8>, RegistryError>),
     /// Whether the subtree was restored.
     Restored(Result<(), RegistryError>),
     /// The watched subtree has changed; the watch has to be armed again.

@@ -48,11 +48,11 @@ pub use config::{
 pub use database::Database;
 pub use events::ClusterEvent;
 pub use io::{
-    ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FileResult, GaveUp,
+    CLUSDB, ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FileResult, GaveUp,
     HaltReason, Observation, Part, Place, RegistryAction, RegistryReply, ResourceCall,
     ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
 };
-pub use node::{CLUSDB, ClusterNode, PORT};
+pub use node::{ClusterNode, PORT};
 pub use profile::{BadLog, ClusterProfile, ClusterVersion, Planted, Survival};
 pub use resource::ResourceState;
 

@@ -4,7 +4,7 @@
 //! A profile starts as the row of a version and service pack; every field can then be set alone. Where the
 //! sources disagree, or the value is not published, the field says which value was taken.
 
-use crate::base::SimDuration;
+use crate::base::{SimDuration, profile};
 
 /// A release of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -36,190 +36,199 @@ pub enum Survival {
     PreviousMajority,
 }
 
-/// Values of one version.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ClusterProfile {
+profile! {
+    /// Values of one version.
+    struct ClusterProfile;
+
+    /// The row of this release and service pack.
+    fn new(version: ClusterVersion, service_pack: u8) {
+        use ClusterVersion::*;
+        let from = |first: ClusterVersion, pack: u8| (version, service_pack) >= (first, pack);
+    }
+
     /// The version.
-    pub version: ClusterVersion,
+    version: ClusterVersion = version;
     /// Its service pack.
-    pub service_pack: u8,
+    service_pack: u8 = service_pack;
     /// Nodes it supports; larger clusters are studies.
-    pub nodes_max: u8,
+    nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8 };
 
     /// Time between two heartbeats of an interface (KB 892422).
-    pub heartbeat: SimDuration,
+    heartbeat: SimDuration = SimDuration::from_millis(1200);
     /// Heartbeats missed until an interface is suspect: event 1123.
-    pub interface_lost_after: u32,
+    interface_lost_after: u32 = 2;
     /// Heartbeats missed on every interface until a node counts as dead.
-    pub node_lost_after: u32,
+    /// NT 4.0: one silent check interval of 2.4 s, found after 2.4 to 3.6 s. Remembered, not published.
+    node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
     /// The clock tick of the regroup (FTCS-28 1998; 300 ms not published for these versions).
-    pub regroup_tick: SimDuration,
+    regroup_tick: SimDuration = SimDuration::from_millis(300);
     /// Longest stay in the opening stages of a regroup. Published for 2008: 5 s.
-    pub regroup_stage_timeout: SimDuration,
+    regroup_stage_timeout: SimDuration = SimDuration::from_secs(5);
 
     /// A node that says nothing for so long during a regroup makes it begin again. Not published.
-    pub regroup_silence: SimDuration,
+    regroup_silence: SimDuration = SimDuration::from_secs(3);
     /// Which partition survives.
-    pub survival: Survival,
+    survival: Survival = Survival::QuorumOwner;
 
     /// A joiner asks all nodes for a cluster this often. Not published.
-    pub join_probe: SimDuration,
+    join_probe: SimDuration = SimDuration::from_secs(1);
     /// If none has answered after this time there is no cluster to join. Not published.
-    pub join_wait: SimDuration,
+    join_wait: SimDuration = SimDuration::from_secs(6);
     /// Longest stay in one step of a join, and longest wait for a cluster that is busy. Not published.
-    pub join_timeout: SimDuration,
+    join_timeout: SimDuration = SimDuration::from_secs(30);
     /// Attempts to join before the service gives up. Not published.
-    pub join_tries: u32,
+    join_tries: u32 = 5;
     /// Whether a sponsor compares the joiner's account token with the one of its own start (Q317232).
-    pub sponsor_keeps_token: bool,
+    sponsor_keeps_token: bool = !from(W2k3, 0);
     /// Quirk Q238009: after a join through a node has failed, that node takes the joiner never again, until
     /// its own service is restarted.
-    pub stale_sponsor: bool,
+    stale_sponsor: bool = !from(Nt40, 6);
 
     /// A reliable message between nodes is sent again after this time, which doubles. Not published.
-    pub rpc_retransmit: SimDuration,
+    rpc_retransmit: SimDuration = SimDuration::from_millis(250);
     /// Longest time until it is sent again.
-    pub rpc_retransmit_max: SimDuration,
+    rpc_retransmit_max: SimDuration = SimDuration::from_secs(2);
     /// An acknowledgement waits so long for a message to ride on.
-    pub rpc_ack_delay: SimDuration,
+    rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
 
     /// How often a service tries to join, and then to form, before it gives up with event 1009. That a
     /// node which loses the arbitration while it starts tries to join the winner is not published.
-    pub start_tries: u32,
+    start_tries: u32 = 3;
 
     /// How often the owner of a disk renews its reservation (KB 309186).
-    pub reservation_renewal: SimDuration,
+    reservation_renewal: SimDuration = SimDuration::from_secs(3);
     /// A challenger waits so long between its bus reset and its reservation (KB 309186).
-    pub challenge_wait: SimDuration,
+    challenge_wait: SimDuration = SimDuration::from_secs(7);
     /// Shortest time that an arbitration takes for every node, the quorum's owner included, so that all
     /// have decided before anyone takes data disks. Zero is the unsafe way of NT 4.0 (Q289863).
-    pub arbitration_min: SimDuration,
+    arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
     /// Longest time of an arbitration.
-    pub arbitration_max: SimDuration,
+    arbitration_max: SimDuration = SimDuration::from_secs(20);
     /// A challenger whose wait was disturbed by another challenger's bus reset waits anew: that reset took
     /// the reservation of an owner that may live. Not published; with two nodes it cannot come about.
-    pub challenger_minds_resets: bool,
+    challenger_minds_resets: bool = from(W2k, 0);
     /// Whoever takes over a data disk waits so long between breaking a dead owner's reservation and making
     /// its own; longer than a renewal, a live owner keeps the disk. Not published. NT 4.0 takes it at once.
-    pub data_disk_wait: SimDuration,
+    data_disk_wait: SimDuration = SimDuration::from_secs(if from(W2k, 0) { 4 } else { 0 });
     /// A node that meets another's reservation on a data disk it thinks its own breaks it and goes on
     /// (Q289863).
-    pub loser_breaks_reservation: bool,
+    loser_breaks_reservation: bool = version == Nt40;
     /// A node that forms takes the quorum without waiting for a defender: with a dead interconnect it takes
     /// it from a running cluster (Q248663, mended after service pack 6).
-    pub booting_node_takes_quorum: bool,
+    booting_node_takes_quorum: bool = version == Nt40;
     /// A node that could not renew for as long as a challenger waits gives up the disk even if it is free
     /// again: somebody may have had it meanwhile. Events say that an owner paused so long loses (Windows
     /// 2000 event help); how it learns that is not published.
-    pub late_renewal_is_loss: bool,
+    late_renewal_is_loss: bool = from(W2k, 0);
     /// One bus reset for each disk to take over, instead of one for all (Q234544, before SP5).
-    pub reset_for_each_disk: bool,
+    reset_for_each_disk: bool = !from(Nt40, 5);
     /// The owner of the quorum does not wait for a challenge by a node that announced its shutdown
     /// (KB 309186).
-    pub trusts_announced_shutdown: bool,
+    trusts_announced_shutdown: bool = from(W2k3, 0);
     /// An owner of the quorum none of whose networks for clients works yields to a challenger (KB 286342;
     /// details not published: it leaves the reservation alone for the longest arbitration, and takes it back
     /// if nobody wanted it). It learns that somebody did when it next would renew: so long at most, less the
     /// winner's regroup, both may run what needs no disk.
-    pub isolated_owner_yields: bool,
+    isolated_owner_yields: bool = from(W2k3, 0);
 
     /// Size of the quorum log from which on it is reset (Q225081).
-    pub quorum_log_max: u32,
+    quorum_log_max: u32 = 64 * 1024;
     /// Time between two checkpoints of the cluster hive; zero for none (NT 4.0 before SP5).
-    pub hive_checkpoint_interval: SimDuration,
+    hive_checkpoint_interval: SimDuration = SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
     /// Whether the log holds a checksum of its checkpoint, and checks it.
-    pub checkpoint_checksum: bool,
+    checkpoint_checksum: bool = from(Nt40, 5);
     /// A missing or damaged quorum log.
-    pub bad_log: BadLog,
+    /// KB 258078: later builds make a new log by themselves; the checkpoint must exist before 2003 SP1.
+    bad_log: BadLog = if version == W2k { BadLog::Refuse } else { BadLog::Rebuild };
     /// A missing or damaged checkpoint of the hive, where it is checked.
-    pub bad_checkpoint: BadLog,
+    bad_checkpoint: BadLog = if from(W2k, 0) && !from(W2k3, 1) { BadLog::Refuse } else { BadLog::Rebuild };
     /// A quorum resource with no file of the cluster at all is a new one: the node's own copy is used
     /// (Q217147, Q243195). Otherwise its log is missing.
-    pub empty_quorum_is_new: bool,
+    empty_quorum_is_new: bool = true;
     /// Checkpoint and log replace the node's own copy even where that is newer (Q216064). Otherwise the newer
     /// one is used: no version did that.
-    pub log_always_wins: bool,
+    log_always_wins: bool = true;
     /// Whether log and checkpoint are replaced as a whole; otherwise they are overwritten in place, and a
     /// power cut can tear them.
-    pub quorum_files_atomic: bool,
+    quorum_files_atomic: bool = from(W2k, 0);
     /// A checkpoint whenever a node goes down. Otherwise only when that turns logging on: the duplicate
     /// numbers of US6449734 cannot come about with the first.
-    pub checkpoint_at_every_node_down: bool,
+    checkpoint_at_every_node_down: bool = false;
     /// A checkpoint when the service stops on the node that holds the quorum (Q238173; for versions after
     /// NT 4.0 not published).
-    pub checkpoint_at_shutdown: bool,
+    checkpoint_at_shutdown: bool = true;
     /// That checkpoint ignores errors of the registry and leaves a damaged file (Q238173, before SP6).
-    pub shutdown_checkpoint_unchecked: bool,
+    shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
     /// When the log is full, the change that did not fit is not in the new one (Q225081, Q257897: what is
     /// lost was not published; the articles name Windows 2000 too).
-    pub full_log_drops_change: bool,
+    full_log_drops_change: bool = version == Nt40;
     /// The periodic checkpoint reports a missing one each time, event 1015 (Q233349, SP5).
-    pub false_checkpoint_report: bool,
+    false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
 
     /// From a change of the database to its writing into the node's own copy, CLUSDB: a background thread
     /// flushes it (Q262832 shows the thread; its period is not published).
-    pub database_flush: SimDuration,
+    database_flush: SimDuration = SimDuration::from_secs(5);
     /// Whether CLUSDB is replaced as a whole; otherwise a power cut can tear it (Q216064).
-    pub database_atomic: bool,
+    database_atomic: bool = from(W2k, 0);
 
     /// Time between two cheap polls of a resource.
-    pub looks_alive: SimDuration,
+    looks_alive: SimDuration = SimDuration::from_secs(5);
     /// Time between two thorough polls.
-    pub is_alive: SimDuration,
+    is_alive: SimDuration = SimDuration::from_secs(60);
     /// Longest silence of a resource that goes online or offline.
-    pub pending_timeout: SimDuration,
+    pending_timeout: SimDuration = SimDuration::from_secs(180);
     /// Restarts tolerated within the period; the next failure affects the group.
-    pub restart_threshold: u32,
+    restart_threshold: u32 = 3;
     /// That period.
-    pub restart_period: SimDuration,
+    restart_period: SimDuration = SimDuration::from_secs(900);
     /// Pause before a restart.
-    pub restart_delay: SimDuration,
+    restart_delay: SimDuration = SimDuration::from_millis(500);
     /// A failed resource is tried again after this time; zero for never.
-    pub retry_period: SimDuration,
+    retry_period: SimDuration = SimDuration::from_hours(1);
     /// Time all resources get at an orderly shutdown (Q252974).
-    pub shutdown_budget: SimDuration,
+    shutdown_budget: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 15 } else { 9 });
     /// A generic service that does not stop within this time while the system shuts down is killed; zero for
     /// never (Q252974, fixed builds).
-    pub service_kill: SimDuration,
+    service_kill: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 3 } else { 0 });
     /// Resources a node can monitor.
-    pub resources_max: u32,
+    resources_max: u32 = if from(Nt40, 4) { 1674 } else { 930 };
     /// More are refused (error 5076). Otherwise they flap (Q277550).
-    pub resources_max_enforced: bool,
+    resources_max_enforced: bool = from(W2k, 0);
     /// The restart threshold counts failures, the last of which leads to the failover (Q260527). Otherwise it
     /// counts the restarts that are tolerated (SDK).
-    pub threshold_counts_failures: bool,
+    threshold_counts_failures: bool = false;
     /// When a group has failed over too often all of it goes offline, not only the resource that failed (2003
     /// only; only an excerpt of the page could be read).
-    pub failover_threshold_takes_group_offline: bool,
+    failover_threshold_takes_group_offline: bool = from(W2k3, 0);
     /// A failed resource's group goes from the last node of its list to the first. Stated for groups without
     /// preferred owners only (KB 299631).
-    pub preferred_list_wraps: bool,
+    preferred_list_wraps: bool = true;
     /// When a node dies its groups without preferred owners go to random nodes (KB 299631, 2003; switched
     /// off by DisableGroupPreferredOwnerRandomization). Here: by a hash of cluster, group and its moves.
-    pub random_owner_on_node_failure: bool,
+    random_owner_on_node_failure: bool = from(W2k3, 0);
     /// The Windows error of requests about a group that is moving.
-    pub moving_error: u32,
+    moving_error: u32 = if from(W2k3, 0) { 5908 } else { 5012 };
     /// A monitor that dies leaves no entry in the event log (Q242386, before SP6).
-    pub monitor_death_silent: bool,
+    monitor_death_silent: bool = !from(Nt40, 6);
 
     /// From the change of a checkpointed key to the beginning of its save. Not published.
-    pub checkpoint_save_delay: SimDuration,
+    checkpoint_save_delay: SimDuration = SimDuration::from_millis(500);
     /// Whether a checkpoint file is replaced as a whole; otherwise it is overwritten in place, and a power
     /// cut can tear it (NT 4.0: not published, see Q216064 for the hive's own files).
-    pub checkpoint_atomic: bool,
+    checkpoint_atomic: bool = from(W2k, 0);
     /// Whether a checkpoint file whose checksum is wrong is refused. NT 4.0 loads what it can read of it.
-    pub checkpoint_checked: bool,
+    checkpoint_checked: bool = from(W2k, 0);
     /// Whether the keys of a resource that failed or was terminated are saved too. Not documented; the
     /// pessimistic reading, no, matches a crash.
-    pub checkpoint_save_on_failure: bool,
+    checkpoint_save_on_failure: bool = false;
 
     /// Whether WINS and DHCP are resource types (Q174956).
-    pub clusters_wins_and_dhcp: bool,
+    clusters_wins_and_dhcp: bool = from(W2k, 0);
     /// Whether a failed link fails an adapter's IP Address resources (Q257925).
-    pub detects_link_failure: bool,
+    detects_link_failure: bool = from(W2k, 0);
 
     /// Mistakes to plant, so that the invariants can be seen to catch them.
-    pub planted: Planted,
+    planted: Planted = Planted::default();
 }
 
 /// Mistakes that no version made. Each is caught by an invariant; a sweep measures how soon.
@@ -240,142 +249,16 @@ pub struct Planted {
 impl ClusterProfile {
     /// Windows NT 4.0 Enterprise Edition with this service pack, 3 to 6.
     pub fn nt40(service_pack: u8) -> ClusterProfile {
-        ClusterProfile {
-            version: ClusterVersion::Nt40,
-            service_pack,
-            nodes_max: 2,
-            interface_lost_after: 2,
-            // One silent check interval of 2.4 s: found after 2.4 to 3.6 s. Remembered, not published.
-            node_lost_after: 2,
-            stale_sponsor: service_pack <= 5,
-            challenge_wait: SimDuration::from_secs(7),
-            arbitration_min: SimDuration::ZERO,
-            hive_checkpoint_interval: match service_pack {
-                0..=4 => SimDuration::ZERO,
-                _ => SimDuration::from_hours(4),
-            },
-            checkpoint_checksum: service_pack >= 5,
-            bad_log: BadLog::Rebuild,
-            bad_checkpoint: BadLog::Rebuild,
-            challenger_minds_resets: false,
-            data_disk_wait: SimDuration::ZERO,
-            loser_breaks_reservation: true,
-            booting_node_takes_quorum: true,
-            late_renewal_is_loss: false,
-            reset_for_each_disk: service_pack < 5,
-            quorum_files_atomic: false,
-            shutdown_checkpoint_unchecked: service_pack < 6,
-            full_log_drops_change: true,
-            false_checkpoint_report: service_pack == 5,
-            shutdown_budget: SimDuration::from_secs(9),
-            service_kill: SimDuration::ZERO,
-            resources_max: if service_pack < 4 { 930 } else { 1674 },
-            database_atomic: false,
-            resources_max_enforced: false,
-            monitor_death_silent: service_pack < 6,
-            checkpoint_atomic: false,
-            checkpoint_checked: false,
-            clusters_wins_and_dhcp: false,
-            detects_link_failure: false,
-            ..ClusterProfile::w2k(0)
-        }
+        ClusterProfile::new(ClusterVersion::Nt40, service_pack)
     }
 
     /// Windows 2000 Advanced and Datacenter Server with this service pack.
     pub fn w2k(service_pack: u8) -> ClusterProfile {
-        ClusterProfile {
-            version: ClusterVersion::W2k,
-            service_pack,
-            nodes_max: 4,
-            heartbeat: SimDuration::from_millis(1200),
-            interface_lost_after: 2,
-            node_lost_after: 6,
-            regroup_tick: SimDuration::from_millis(300),
-            regroup_stage_timeout: SimDuration::from_secs(5),
-            regroup_silence: SimDuration::from_secs(3),
-            survival: Survival::QuorumOwner,
-            join_probe: SimDuration::from_secs(1),
-            join_wait: SimDuration::from_secs(6),
-            join_timeout: SimDuration::from_secs(30),
-            join_tries: 5,
-            sponsor_keeps_token: true,
-            stale_sponsor: false,
-            rpc_retransmit: SimDuration::from_millis(250),
-            rpc_retransmit_max: SimDuration::from_secs(2),
-            rpc_ack_delay: SimDuration::from_millis(20),
-            start_tries: 3,
-            reservation_renewal: SimDuration::from_secs(3),
-            challenge_wait: SimDuration::from_secs(7),
-            arbitration_min: SimDuration::from_secs(if service_pack == 0 { 0 } else { 7 }),
-            arbitration_max: SimDuration::from_secs(20),
-            challenger_minds_resets: true,
-            data_disk_wait: SimDuration::from_secs(4),
-            loser_breaks_reservation: false,
-            booting_node_takes_quorum: false,
-            late_renewal_is_loss: true,
-            reset_for_each_disk: false,
-            trusts_announced_shutdown: false,
-            isolated_owner_yields: false,
-            quorum_log_max: 64 * 1024,
-            hive_checkpoint_interval: SimDuration::from_hours(4),
-            checkpoint_checksum: true,
-            bad_log: BadLog::Refuse,
-            bad_checkpoint: BadLog::Refuse,
-            empty_quorum_is_new: true,
-            log_always_wins: true,
-            quorum_files_atomic: true,
-            checkpoint_at_every_node_down: false,
-            checkpoint_at_shutdown: true,
-            shutdown_checkpoint_unchecked: false,
-            full_log_drops_change: false,
-            false_checkpoint_report: false,
-            database_flush: SimDuration::from_secs(5),
-            database_atomic: true,
-            looks_alive: SimDuration::from_secs(5),
-            is_alive: SimDuration::from_secs(60),
-            pending_timeout: SimDuration::from_secs(180),
-            restart_threshold: 3,
-            restart_period: SimDuration::from_secs(900),
-            restart_delay: SimDuration::from_millis(500),
-            retry_period: SimDuration::from_hours(1),
-            shutdown_budget: SimDuration::from_secs(if service_pack < 2 { 9 } else { 15 }),
-            service_kill: SimDuration::from_secs(if service_pack < 2 { 0 } else { 3 }),
-            resources_max: 1674,
-            resources_max_enforced: true,
-            threshold_counts_failures: false,
-            failover_threshold_takes_group_offline: false,
-            preferred_list_wraps: true,
-            random_owner_on_node_failure: false,
-            moving_error: 5012,
-            monitor_death_silent: false,
-            checkpoint_save_delay: SimDuration::from_millis(500),
-            checkpoint_atomic: true,
-            checkpoint_checked: true,
-            checkpoint_save_on_failure: false,
-            clusters_wins_and_dhcp: true,
-            detects_link_failure: true,
-            planted: Planted::default(),
-        }
+        ClusterProfile::new(ClusterVersion::W2k, service_pack)
     }
 
     /// Windows Server 2003 with this service pack.
     pub fn w2k3(service_pack: u8) -> ClusterProfile {
-        ClusterProfile {
-            version: ClusterVersion::W2k3,
-            service_pack,
-            nodes_max: 8,
-            // KB 258078: later builds make a new log by themselves; the checkpoint must exist before SP1.
-            bad_log: BadLog::Rebuild,
-            bad_checkpoint: if service_pack == 0 { BadLog::Refuse } else { BadLog::Rebuild },
-            trusts_announced_shutdown: true,
-            isolated_owner_yields: true,
-            sponsor_keeps_token: false,
-            failover_threshold_takes_group_offline: true,
-            random_owner_on_node_failure: true,
-            moving_error: 5908,
-            shutdown_budget: SimDuration::from_secs(15),
-            arbitration_min: SimDuration::from_secs(7),
-            ..ClusterProfile::w2k(4)
-        }
+        ClusterProfile::new(ClusterVersion::W2k3, service_pack)
     }
 }

@@ -162,22 +162,9 @@ impl Step<'_> {
         self.out.push(ClusterOutput::Scsi { ticket, disk, command });
     }
 
-    /// Asks for a file operation that carries no bytes.
+    /// Asks for a file operation.
     pub fn file(&mut self, ticket: Ticket, place: Place, path: String, operation: FileOperation) {
         self.out.push(ClusterOutput::File { ticket, place, path, operation });
-    }
-
-    /// Asks for a file to be written: `how` is one of the operations that carry bytes.
-    pub fn write_file(
-        &mut self,
-        ticket: Ticket,
-        place: Place,
-        path: String,
-        bytes: &[u8],
-        how: fn(crate::base::ByteRange) -> FileOperation,
-    ) {
-        let range = self.out.write(|out| out.extend_from_slice(bytes));
-        self.out.push(ClusterOutput::File { ticket, place, path, operation: how(range) });
     }
 
     /// Asks the node's registry.

@@ -1,10 +1,9 @@
 //! What can go wrong with a registry, as values.
 
 use super::format::ImageError;
+use super::ids::{HandleId, WatchId};
 use super::path::{KeyPath, PathError};
-use super::tree::HandleId;
 use super::value::ValueError;
-use super::watch::WatchId;
 use thiserror::Error;
 
 /// Why the registry refused. Whenever it does, its tree is as it was before.
@@ -58,7 +57,7 @@ pub enum RegistryError {
         process: String,
     },
     /// The handle was closed, or never opened.
-    #[error("there is no handle {0}")]
+    #[error("there is no handle {}", .0.0)]
     NoSuchHandle(HandleId),
     /// The key was deleted while the handle was open (ERROR_KEY_DELETED).
     #[error("key `{0}` was deleted while it was open")]
@@ -67,7 +66,7 @@ pub enum RegistryError {
     #[error("more than {0} keys are open")]
     TooManyHandles(usize),
     /// The watch was dropped, or never set.
-    #[error("there is no watch {0}")]
+    #[error("there is no watch {}", .0.0)]
     NoSuchWatch(WatchId),
     /// More watches than a host can have.
     #[error("more than {0} keys are watched")]

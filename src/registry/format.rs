@@ -46,7 +46,7 @@ pub enum Checks {
     None,
 }
 
-/// RecordFlaw bytes are not read.
+/// Why bytes are not read.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ImageError {
     /// Something else altogether.

@@ -11,6 +11,7 @@
 mod error;
 mod format;
 mod hive;
+mod ids;
 mod key;
 mod path;
 mod reg_text;
@@ -24,6 +25,7 @@ mod watch;
 pub use error::RegistryError;
 pub use format::{Checks, ImageError};
 pub use hive::{HiveFile, HiveId, LAZY_FLUSH, Loaded};
+pub use ids::{HandleId, WatchId};
 pub use key::Key;
 pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, is_name};
 pub use reg_text::{
@@ -32,12 +34,12 @@ pub use reg_text::{
 };
 pub use saved::{Caller, Restore, Restored, STORAGE_LOST_MAX};
 pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, Security};
-pub use tree::{HANDLES_MAX, HandleId, Registry};
+pub use tree::{HANDLES_MAX, Registry};
 pub use value::{
     REG_BINARY, REG_DWORD, REG_EXPAND_SZ, REG_MULTI_SZ, REG_NONE, REG_QWORD, REG_SZ,
     VALUE_DATA_MAX, VALUE_NAME_MAX, Value, ValueError,
 };
-pub use watch::{WATCHES_MAX, WatchFilter, WatchId};
+pub use watch::{WATCHES_MAX, WatchFilter};
 
 #[cfg(test)]
 mod tests;

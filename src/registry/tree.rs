@@ -5,26 +5,16 @@
 
 use super::error::RegistryError;
 use super::hive::Hives;
+use super::ids::{HandleId, WatchId};
 use super::key::Key;
 use super::path::KeyPath;
 use super::security::{Rights, Security};
 use super::value::{Value, check_value_name};
-use super::watch::{WatchFilter, WatchId, Watches};
+use super::watch::{WatchFilter, Watches};
 use std::collections::BTreeMap;
-use std::fmt;
 
 /// Open handles of one host. A leak (Q316772) runs into it in the end, as it would into a process's quota.
 pub const HANDLES_MAX: usize = 65_536;
-
-/// An open handle. Numbers are not used again.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct HandleId(u64);
-
-impl fmt::Display for HandleId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Handle {

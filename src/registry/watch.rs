@@ -5,23 +5,13 @@
 //! between. Changes made by restoring a key are not told at all (the same page).
 
 use super::error::RegistryError;
+use super::ids::WatchId;
 use super::path::KeyPath;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::{BitOr, Bound};
 
 /// Watches of one host: every checkpoint of the largest cluster (1,674 resources) with room for services.
 pub const WATCHES_MAX: usize = 8_192;
-
-/// A watch. Numbers are not used again.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct WatchId(u64);
-
-impl fmt::Display for WatchId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
 
 /// Which changes are told.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

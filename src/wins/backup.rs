@@ -3,10 +3,10 @@
 //! It needs a path and logging (Q155040); the next one counts from the end of the last, so that its time of
 //! day drifts as in Windows.
 
-use super::core::Core;
+use super::core::{Core, Ctx};
 use super::events::WinsEvent;
 use super::io::{BackupReason, WinsOutput};
-use crate::base::{Now, Outbox, SimTime};
+use crate::base::{Now, SimTime};
 
 /// The backups of a server.
 #[derive(Clone, Debug, Default)]
@@ -23,12 +23,12 @@ impl Backups {
     }
 
     /// The service stops, perhaps with a last backup.
-    pub(super) fn stop(&mut self, core: &Core, at_stop: bool, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
-        if at_stop && core.profile.backup.is_some_and(|backup| backup.at_stop) {
-            match core.profile.logging {
-                true => out.push(WinsOutput::Backup(BackupReason::AtStop)),
-                false => core.log(WinsEvent::BackupFailed, out),
+        if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
+            match ctx.core.profile.logging {
+                true => ctx.out.push(WinsOutput::Backup(BackupReason::AtStop)),
+                false => ctx.core.log(WinsEvent::BackupFailed, ctx.out),
             }
         }
     }
@@ -39,34 +39,28 @@ impl Backups {
     }
 
     /// Begins a backup, unless one is under way or something it needs is missing.
-    pub(super) fn begin(
-        &mut self,
-        core: &Core,
-        reason: BackupReason,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    pub(super) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
         if self.under_way {
             return;
         }
-        if core.profile.backup.is_none() || !core.profile.logging {
-            core.log(WinsEvent::BackupFailed, out);
-            return self.schedule(core, now);
+        if ctx.core.profile.backup.is_none() || !ctx.core.profile.logging {
+            ctx.core.log(WinsEvent::BackupFailed, ctx.out);
+            return self.schedule(ctx.core, ctx.now);
         }
         self.under_way = true;
         self.next = None;
-        out.push(WinsOutput::Backup(reason));
+        ctx.out.push(WinsOutput::Backup(reason));
     }
 
     /// The world has copied the files, or could not.
-    pub(super) fn done(&mut self, core: &Core, ok: bool, now: Now, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
         if !std::mem::take(&mut self.under_way) {
             return;
         }
         if !ok {
-            core.log(WinsEvent::BackupFailed, out);
+            ctx.core.log(WinsEvent::BackupFailed, ctx.out);
         }
-        self.schedule(core, now);
+        self.schedule(ctx.core, ctx.now);
     }
 
     /// When the next one is due.
@@ -75,9 +69,9 @@ impl Backups {
     }
 
     /// Begins the one that is due.
-    pub(super) fn on_deadline(&mut self, core: &Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        if self.next.is_some_and(|at| at <= now.time) {
-            self.begin(core, BackupReason::Periodic, now, out);
+    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+        if self.next.is_some_and(|at| at <= ctx.now.time) {
+            self.begin(BackupReason::Periodic, ctx);
         }
     }
 }

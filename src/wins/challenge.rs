@@ -7,7 +7,7 @@
 //! Promised: at most `challenges_max` challenges at a time; a request already waiting is not taken
 //! twice. A replica's challenge that finds no room waits until there is some.
 
-use super::core::{ChallengeOutcome, ReplicaChallenge};
+use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
 use super::io::{About, Observation, WinsEvent, WinsOutput};
 use super::record::is_a_host;
@@ -223,7 +223,8 @@ impl WinsServer {
         match cause {
             Cause::Request(request) => self.core.challenge_answered(&request, outcome, now, out),
             Cause::Replica(challenge) => {
-                self.replication.challenge_ended(&mut self.core, challenge, outcome, now, out);
+                let ctx = &mut Ctx { core: &mut self.core, now, out };
+                self.replication.challenge_ended(challenge, outcome, ctx);
             }
             Cause::Demand(_) => {}
         }

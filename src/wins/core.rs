@@ -12,7 +12,7 @@ use super::names::NameTable;
 use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, VersionId};
 use super::versions::VersionCounter;
-use crate::base::{Outbox, SimTime};
+use crate::base::{Now, Outbox, SimTime};
 use crate::wire::{NetbiosName, ScopeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -36,8 +36,8 @@ pub struct Core {
     pub challenges_wanted: Vec<ReplicaChallenge>,
     /// Release demands to be sent after the current input.
     pub demands_wanted: Vec<ReleaseDemand>,
-    /// Owners whose replicas have to be verified, for replication to pick up.
-    pub verifications_wanted: Vec<VerifyRequest>,
+    /// Owners whose active replicas passed their stamp, for replication to verify (MS-WINSRA 3.2.5.3).
+    pub verifications_wanted: Vec<Owner>,
     /// What happened since the start.
     pub counters: Counters,
     versions: VersionCounter,
@@ -48,6 +48,23 @@ pub struct Core {
     /// How far pulls came of owners with such replicas: stored once they are decided, so that whoever
     /// restarts before pulls them again.
     held_back: BTreeMap<Owner, VersionId>,
+}
+
+/// What every part of the server is handed while it acts.
+pub(super) struct Ctx<'a> {
+    pub core: &'a mut Core,
+    pub now: Now,
+    pub out: &'a mut Outbox<WinsOutput>,
+}
+
+impl Ctx<'_> {
+    pub fn observe(&mut self, observation: Observation) {
+        self.core.observe(observation, self.out);
+    }
+
+    pub fn log_about(&mut self, event: WinsEvent, about: About) {
+        self.core.log_about(event, about, self.out);
+    }
 }
 
 /// What replication's triggers count (MS-WINSRA 3.3.5.1).
@@ -100,15 +117,6 @@ pub struct ReleaseDemand {
     pub address: Ipv4Addr,
 }
 
-/// Active replicas of this owner passed their stamp: verify them (MS-WINSRA 3.2.5.3).
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct VerifyRequest {
-    /// The owner.
-    pub owner: Owner,
-    /// How many of its replicas are due.
-    pub due: u32,
-}
-
 impl Core {
     /// An empty server.
     pub fn new(address: Ipv4Addr, profile: WinsProfile) -> Core {
@@ -139,12 +147,7 @@ impl Core {
         let old = self.names.put(record);
         self.store(StoreOp::Put { record: bytes }, out);
         if let (Some(old), Some(members)) = (&old, members)
-            && !old
-                .members
-                .as_slice()
-                .iter()
-                .map(|m| m.address)
-                .eq(members.as_slice().iter().map(|m| m.address))
+            && !old.addresses().eq(members.iter().map(|m| m.address))
         {
             self.observe(Observation::MembersChanged { name }, out);
         }
@@ -248,6 +251,7 @@ impl Core {
         let forgotten = self.names.forget_owner(owner);
         if forgotten {
             self.store(StoreOp::ForgetOwner { owner }, out);
+            self.log_about(WinsEvent::OwnerRemoved, About::peer(owner.address()), out);
         }
         forgotten
     }

@@ -49,16 +49,6 @@ impl Members {
         }
     }
 
-    /// How many.
-    pub fn len(&self) -> usize {
-        self.as_slice().len()
-    }
-
-    /// Whether there is nobody.
-    pub fn is_empty(&self) -> bool {
-        matches!(self.0, Repr::None)
-    }
-
     /// The one with this address.
     pub fn find(&self, address: Ipv4Addr) -> Option<&Member> {
         self.as_slice().iter().find(|member| member.address == address)
@@ -79,6 +69,15 @@ impl Members {
                 Repr::Many(list)
             }
         };
+    }
+
+    /// Adds those of `other` whose addresses are missing, as far as there is room.
+    pub fn join(&mut self, other: &Members) {
+        for member in other.iter() {
+            if self.find(member.address).is_none() && self.len() < MEMBERS_MAX {
+                self.push(*member);
+            }
+        }
     }
 
     /// Keeps those for which `keep` says so.
@@ -123,6 +122,13 @@ impl Members {
     }
 }
 
+impl std::ops::Deref for Members {
+    type Target = [Member];
+    fn deref(&self) -> &[Member] {
+        self.as_slice()
+    }
+}
+
 impl PartialEq for Members {
     fn eq(&self, other: &Members) -> bool {
         self.as_slice() == other.as_slice()
@@ -160,7 +166,7 @@ mod tests {
     fn pushes_and_removals_keep_the_order() {
         let mut members: Members = (1..=4).map(|n| member(n, 1, 0)).collect();
         members.remove(Ipv4Addr::new(10, 0, 0, 2));
-        let left: Vec<u8> = members.as_slice().iter().map(|m| m.address.octets()[3]).collect();
+        let left: Vec<u8> = members.iter().map(|m| m.address.octets()[3]).collect();
         assert_eq!(left, [1, 3, 4]);
         members.retain(|m| m.address.octets()[3] == 4);
         assert_eq!(members, Members::one(member(4, 1, 0)));

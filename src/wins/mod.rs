@@ -42,9 +42,7 @@ mod versions;
 pub mod world;
 
 pub use self::burst::{Admission, BurstGate};
-pub use self::core::{
-    ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge, VerifyRequest,
-};
+pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge};
 pub use counters::{ByKind, ByOutcome, Counters, LastTimes};
 pub use events::WinsEvent;
 pub use io::{

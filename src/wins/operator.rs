@@ -2,7 +2,7 @@
 //! 3.1.4).
 
 use super::core::Core;
-use super::io::{About, PutRecord, StoreOp, WinsEvent, WinsOutput};
+use super::io::{About, PutRecord, WinsOutput};
 use super::members::MEMBERS_MAX;
 use super::record::{Member, NameRecord, Origin, Owner, RecordState, VersionId};
 use crate::base::{Now, Outbox, WallTime};
@@ -19,22 +19,16 @@ impl Core {
         for (name, scope) in names {
             self.delete(&name, &scope, out);
         }
-        if owner != self.own && self.names.forget_owner(owner) {
-            self.store(StoreOp::ForgetOwner { owner }, out);
-            let about = About::peer(owner.address());
-            self.log_about(WinsEvent::OwnerRemoved, about, out);
+        if owner != self.own {
+            self.forget_owner(owner, out);
         }
     }
 
     /// Puts a record into the database. Nothing happens while no version can be given.
     pub(super) fn put_record(&mut self, put: PutRecord, now: Now, out: &mut Outbox<WinsOutput>) {
         let owner = put.owner.map_or(self.own, Owner);
-        let version = match put.version {
-            Some(version) => version,
-            None => match self.assign_version(put.name, out) {
-                Some(version) => version,
-                None => return,
-            },
+        let Some(version) = put.version.or_else(|| self.assign_version(put.name, out)) else {
+            return;
         };
         if owner == self.own {
             self.repair_counter(version, About::SERVER, out);

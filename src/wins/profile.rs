@@ -4,7 +4,7 @@
 //! sources disagree the field says which value was taken.
 
 use super::events::WinsEvent;
-use crate::base::SimDuration;
+use crate::base::{SimDuration, profile};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
@@ -82,226 +82,240 @@ impl GroupMask {
     }
 }
 
-/// Every timer, limit and switch of a WINS server.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct WinsProfile {
+profile! {
+    /// Every timer, limit and switch of a WINS server.
+    struct WinsProfile;
+
+    /// The row of this release and service pack.
+    fn new(version: WinsVersion, service_pack: u8) {
+        use WinsVersion::*;
+        let from = |first: WinsVersion, pack: u8| (version, service_pack) >= (first, pack);
+    }
+
     /// The release this row describes.
-    pub version: WinsVersion,
+    version: WinsVersion = version;
     /// Its service pack.
-    pub service_pack: u8,
+    service_pack: u8 = service_pack;
 
     /// `RefreshInterval`: a record not refreshed for this long is released; also the TTL of positive
     /// registration answers. 3.5: 96 h (Q132740), not the printed 5 h.
-    pub renewal_interval: SimDuration,
+    renewal_interval: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
     /// `TombStoneInterval`: from released to tombstone. W2K on: min(renewal, 4 d) (MS-WINSRA <9>).
-    pub extinction_interval: SimDuration,
+    extinction_interval: SimDuration = hours(if version == Nt40 { 144 } else { 96 });
     /// `TombStoneTimeOut`: from tombstone to deleted.
-    pub extinction_timeout: SimDuration,
+    extinction_timeout: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
     /// `VerifyInterval`: an active replica not heard of for this long is verified with its owner.
-    pub verification_interval: SimDuration,
+    verification_interval: SimDuration = hours(576);
     /// Time between scavenging passes; `None` is half the renewal interval (Q138272).
-    pub scavenge_every: Option<SimDuration>,
+    scavenge_every: Option<SimDuration> = None;
     /// Records one scavenging step handles before it lets other work pass.
-    pub scavenge_chunk: u32,
+    scavenge_chunk: u32 = 500;
     /// Pause between two steps of a pass.
-    pub scavenge_pause: SimDuration,
+    scavenge_pause: SimDuration = SimDuration::from_millis(50);
     /// Uptime before tombstones of other owners are deleted: 3 d from W2K on (RAIW 3.1.4.3).
-    pub replica_tombstones_wait: SimDuration,
+    replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
     /// Whether own tombstones wait as long (Samba does, Windows is not documented to).
-    pub own_tombstones_wait: bool,
+    own_tombstones_wait: bool = false;
     /// A pulled tombstone lives for the verification interval, not the extinction timeout (Q162766).
-    pub tombstone_replicas_stay_long: bool,
+    /// The service pack of the fix is not listed; SP3 is taken.
+    tombstone_replicas_stay_long: bool = !from(Nt40, 3);
     /// A pass begins at the version at which the one before it ended, so that older records of its own
     /// stay as they are (Q149318: the start was wrong at random in 3.51; off in every row).
-    pub scavenger_starts_wrong: bool,
+    scavenger_starts_wrong: bool = false;
     /// A pass deletes static replicas beyond [`statics_dropped_above`](Self::statics_dropped_above)
     /// (Q164631, 4.0 until SP3).
-    pub scavenge_drops_statics: bool,
+    scavenge_drops_statics: bool = version == Nt40 && service_pack < 3;
     /// How many static replicas survive that. About 5,000 in the article.
-    pub statics_dropped_above: u32,
+    statics_dropped_above: u32 = 5000;
 
     /// `ChlMaxNoOfRetries`: queries a stored address gets in a challenge.
-    pub challenge_tries: u8,
+    challenge_tries: u8 = 3;
     /// `InitChlRetryInterval`: wait after the first query of a challenge.
-    pub challenge_interval: SimDuration,
+    challenge_interval: SimDuration = SimDuration::from_millis(500);
     /// Whether each further wait doubles (the hotfix of Q173519, in 4.0 SP4) or stays.
-    pub challenge_doubles: bool,
+    challenge_doubles: bool = from(Nt40, 4);
     /// A positive answer that lists the requested address too joins both into a multihomed record,
     /// as observed on W2K3; off keeps the record as it is.
-    pub challenge_joins: bool,
+    challenge_joins: bool = true;
     /// Challenges that may be under way; a request needing one more is dropped and the client repeats.
-    pub challenges_max: usize,
+    challenges_max: usize = 1024;
     /// TTL of a WACK: this much...
-    pub wack_ttl: u32,
+    wack_ttl: u32 = 5;
     /// ...and this much per stored address, seconds. Windows' values are not established.
-    pub wack_ttl_per_address: u32,
+    wack_ttl_per_address: u32 = 4;
 
     /// TTL in positive query answers, seconds. Windows' value is not established.
-    pub query_ttl: u32,
+    query_ttl: u32 = 0;
     /// `Prepend1BTo1CQueries`: the answer to a 1C query starts with the holder of the 1B name.
-    pub prepend_1b: bool,
+    prepend_1b: bool = true;
     /// `Randomize1cList`: rotates a 1C list by a random amount per query (Q231305).
-    pub randomize_1c: bool,
+    randomize_1c: bool = false;
     /// Addresses in a group or multihomed record.
-    pub members_max: usize,
+    members_max: usize = super::MEMBERS_MAX;
 
     /// `MigrateOn`: static unique and multihomed records give way like dynamic ones. Default off.
-    pub migrate_on: bool,
+    migrate_on: bool = false;
     /// Whether `migrate_on` reaches static 1C records too (4.0 SP4, Q171794).
-    pub migrate_on_1c: bool,
+    migrate_on_1c: bool = from(Nt40, 4);
     /// A group registration turns a static unique record into a group of both addresses (Q161432,
     /// until 4.0 SP3).
-    pub group_overruns_static: bool,
+    group_overruns_static: bool = !from(Nt40, 3);
 
     /// A group registration gives a static unique record its own address; the record stays static
     /// (Q166502).
-    pub group_overwrites_static: bool,
+    group_overwrites_static: bool = false;
     /// One address of a static multihomed record cannot be deleted (3.51 SP4 on, Q150731).
-    pub static_members_stay: bool,
+    static_members_stay: bool = from(Nt351, 4);
     /// `SPEC_GRP_MASKS`: group names that are special groups by the administrator's will.
-    pub special_group_masks: Vec<GroupMask>,
+    special_group_masks: Vec<GroupMask> = Vec::new();
     /// A malformed packet stops the service (Q155701, until 4.0 SP3).
-    pub malformed_stops: bool,
+    malformed_stops: bool = version == Nt40 && !from(Nt40, 4);
 
     /// `BurstHandling`: requests beyond the burst queue get an early answer with a short TTL.
-    pub burst_handling: bool,
+    burst_handling: bool = from(Nt40, 4);
     /// `BurstQueSize`: queued registrations from which on answers come early, 50 to 5000.
-    pub burst_queue_size: u32,
+    burst_queue_size: u32 = 500;
     /// Queued registrations beyond which requests are dropped (Q184693).
-    pub registration_queue_max: u32,
+    registration_queue_max: u32 = 25_000;
     /// Before 4.0 SP4: with burst handling on, what exceeds the queue gets a full success and is not
     /// stored (Q154410). Later: the ladder of short TTLs.
-    pub burst_answers_in_full: bool,
+    burst_answers_in_full: bool = !from(Nt40, 4);
     /// An early answered request stays queued and is entered when its turn comes. Q184693 can be read so,
     /// Q154410 says no; off.
-    pub burst_enters_later: bool,
+    burst_enters_later: bool = false;
     /// First TTL of the burst ladder and its step per rung, seconds.
-    pub burst_ttl_step: u32,
+    burst_ttl_step: u32 = 300;
     /// Requests per rung.
-    pub burst_rung: u32,
+    burst_rung: u32 = 100;
     /// Rungs before the ladder starts again.
-    pub burst_rungs: u32,
+    burst_rungs: u32 = 10;
 
     /// When positive answers leave.
-    pub commit: CommitMode,
+    commit: CommitMode = CommitMode::Lazy;
     /// `VersCounterStartVal`: the version counter starts at least here (Q135405).
-    pub version_start: u64,
+    version_start: u64 = 0;
 
     /// `RplOnlyWCnfPnrs`: peers that are not configured are refused.
-    pub only_configured_partners: bool,
+    only_configured_partners: bool = true;
     /// Whether an unlisted puller gets static records (MS-WINSRA <7>: until W2K).
-    pub statics_to_strangers: bool,
+    statics_to_strangers: bool = !from(W2k3, 0);
     /// Whether associations can stay open (W2K on, MS-WINSRA 3.1.5.1).
-    pub persistent_associations: bool,
+    persistent_associations: bool = from(W2k, 0);
     /// An own active record gives way to an active replica unasked (3.5x, Q136571); otherwise its
     /// holder is challenged.
-    pub replica_beats_own: bool,
+    replica_beats_own: bool = !from(Nt40, 0);
     /// An active multihomed replica yields to no other owner's (Q135277, until 3.51 SP2).
-    pub multihomed_replicas_stick: bool,
+    multihomed_replicas_stick: bool = !from(Nt351, 2);
     /// Of a host with several adapters it serves the first alone (Q121003, until 3.51 SP4).
-    pub serves_first_adapter: bool,
+    serves_first_adapter: bool = !from(Nt351, 4);
     /// Answers leave from the first adapter's address, whichever was asked (Q152705, 3.51 SP4).
-    pub answers_from_first_adapter: bool,
+    answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
     /// Replication leaves from the adapter that leads to the partner, which may know another address
     /// (Q139380, until 3.51 SP4). The article does not say what the fix does; here it is the first adapter's
     /// address from then on.
-    pub pulls_by_route: bool,
+    pulls_by_route: bool = !from(Nt351, 4);
     /// A static and a dynamic 1C meeting in replication are joined (3.5x; Q219295 of 4.0 SP4).
-    pub static_1c_merges: bool,
+    static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
     /// A holder that stays silent when a replica claims its name is also told to release it
     /// (MS-WINSRA); Windows Server 2003 was seen not to.
-    pub demand_after_silence: bool,
+    demand_after_silence: bool = !from(W2k3, 0);
     /// Whether merging a special group can move its ownership (4.0 SP4, Q168076).
-    pub merge_takes_ownership: bool,
+    merge_takes_ownership: bool = from(Nt40, 4);
     /// An own active 1C meeting a foreign tombstone is pushed on with propagate (4.0 SP5, Q216585).
-    pub push_on_1c_tombstone: bool,
+    push_on_1c_tombstone: bool = from(Nt40, 5);
     /// A special group's list that grew by a replica keeps its version and so does not travel, even if
     /// the record is our own (Q140978, until 3.51 SP4).
-    pub merge_keeps_version: bool,
+    merge_keeps_version: bool = !from(Nt351, 4);
     /// The merging server takes the list over, with a new version, even if it did not grow (fault Q190506
     /// of the first fix for Q168076; no row has it).
-    pub merge_always_takes_ownership: bool,
+    merge_always_takes_ownership: bool = false;
     /// The scavenger gives replicas it verifies a version of this server, under their owner's name
     /// (Q187555, 4.0 until SP4).
-    pub scavenge_raises_replicas: bool,
+    scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
     /// A release of a 1D name is also taken by the NetBT of the server's own host (Q162696; the service
     /// pack of the fix is not listed, SP4 is taken).
-    pub release_1d_reaches_netbt: bool,
+    release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
     /// Whether an owner's answer to the challenge of a replica can make one multihomed record of both, as
     /// Windows Server 2003 was seen to do; before, an answered challenge keeps the record (MS-WINSRA 3.2.5).
-    pub replica_challenge_joins: bool,
+    replica_challenge_joins: bool = from(W2k3, 0);
     /// Smallest `UpdateCount`.
-    pub update_count_min: u32,
+    update_count_min: u32 = UPDATE_COUNT;
     /// A notification follows every registration whatever `UpdateCount` says (Q126132, 3.5).
-    pub update_count_ignored: bool,
+    update_count_ignored: bool = !from(Nt351, 0);
     /// A notification passed on announces every owner and does not name where it began, so that it can run
     /// round a ring for ever (Q129816, 3.5).
-    pub propagation_circulates: bool,
+    propagation_circulates: bool = !from(Nt351, 0);
     /// A partner that asks for a range without records is turned away (Q129113, 3.5).
-    pub empty_range_is_error: bool,
+    empty_range_is_error: bool = !from(Nt351, 0);
     /// Partners that are used; further ones never replicate (Q191428, 30 until 4.0 SP3).
-    pub partners_max: usize,
+    partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
     /// `ReplicationType` 1 for all partners: only 1B names and special groups travel (Q251221).
-    pub only_domain_names: bool,
+    only_domain_names: bool = false;
     /// `ReplicationType` is known (4.0 on, Q251221).
-    pub knows_replication_type: bool,
+    knows_replication_type: bool = from(Nt40, 0);
     /// A start time that is past today counts for nothing: pulls follow from the service's start, interval
     /// by interval (Q171997, until 4.0 SP3); later they keep to the phase of the start time.
-    pub past_start_time_ignored: bool,
+    past_start_time_ignored: bool = !from(Nt40, 4);
     /// The next pull by interval counts from the end of the last one (Q196209, 4.0 SP4).
-    pub pulls_drift: bool,
+    pulls_drift: bool = version == Nt40 && service_pack == 4;
     /// A pull partner without a start time is an error in the log (Q194339, 4.0 until SP3).
-    pub blank_start_time_is_error: bool,
+    blank_start_time_is_error: bool = version == Nt40 && service_pack < 4;
     /// A pull ends at the first record in a state no replica may have (Q190506, until 4.0 SP3).
-    pub bad_replica_stops_pull: bool,
+    bad_replica_stops_pull: bool = !from(Nt40, 4);
     /// A merged special group never ages (Q190506, until 4.0 SP3).
-    pub merged_groups_never_age: bool,
+    merged_groups_never_age: bool = !from(Nt40, 4);
     /// A response with a name field over 255 bytes is thrown away (W2K on, MS-WINSRA <8>).
-    pub long_names_refused: bool,
+    long_names_refused: bool = from(W2k, 0);
     /// A message without the bits that mark one of WINS is answered as a name query for nothing
     /// (seen of W2K); before, it is logged and dropped (event 4196 of 3.5).
-    pub answers_strange_messages: bool,
+    answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
-    pub persona_non_grata: Vec<Ipv4Addr>,
+    persona_non_grata: Vec<Ipv4Addr> = Vec::new();
     /// `PersonaGrata` with `PersonaMode` (W2K SP1 on, Q312964): the only owners whose records are pulled.
-    pub persona_grata: Option<Vec<Ipv4Addr>>,
+    persona_grata: Option<Vec<Ipv4Addr>> = None;
     /// Entries of the list with which the service still starts (Q191775, 99 until 4.0 SP3).
-    pub persona_max: usize,
+    persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
     /// The service does not start when a longer list holds an entry twice (Q191775, also after SP4).
-    pub persona_twice_fails: bool,
+    persona_twice_fails: bool = !from(W2k, 0);
     /// The list is searched as if sorted, which it is not: look-ups miss (Q281445, 4.0).
-    pub persona_unsorted: bool,
+    persona_unsorted: bool = version == Nt40;
     /// Only the owner of a record is looked up, not the owners of its members (Q312141, 4.0).
-    pub persona_members_pass: bool,
+    persona_members_pass: bool = version == Nt40;
     /// `CommRetryCount`: retries of a failed pull.
-    pub pull_retries: u32,
+    pull_retries: u32 = 3;
     /// `LogDetailedEvents`: notifications accepted and records pulled are logged too (Q176498).
-    pub detailed_events: bool,
+    detailed_events: bool = false;
     /// Owners a server can know; more are refused (Q219315).
-    pub owners_max: usize,
+    owners_max: usize = match version {
+        Nt35 if service_pack < 2 => 25,
+        Nt35 | Nt351 => 100,
+        Nt40 if service_pack == 0 => 100,
+        Nt40 if service_pack <= 4 => 255,
+        _ => usize::MAX,
+    };
     /// Consistency check (Q154410): time between runs, `None` is off.
-    pub consistency_check: Option<SimDuration>,
+    consistency_check: Option<SimDuration> = None;
     /// Its `SpTime`: time of day of the first one.
-    pub consistency_check_at: SimDuration,
+    consistency_check_at: SimDuration = hours(2);
     /// The next check counts from the end of the last one (Q159599, until 4.0 SP3).
-    pub checks_drift: bool,
+    checks_drift: bool = !from(Nt40, 4);
     /// A replica found true gets a version of ours under its own owner (Q187555, 4.0 until SP3).
-    pub checks_renumber: bool,
+    checks_renumber: bool = version == Nt40 && service_pack < 4;
     /// Records verified in one run (Q154410).
-    pub verify_records_max: u32,
+    verify_records_max: u32 = 30_000;
     /// `UseRplPnrs`: verify with a pull partner instead of the owner.
-    pub verify_with_partners: bool,
+    verify_with_partners: bool = false;
     /// Multicast announcements (3.51 on). Windows always sends them; here they are off until asked for,
     /// since nothing depends on them where no server takes up partners it found.
-    pub multicast: Option<MulticastSettings>,
+    multicast: Option<MulticastSettings> = None;
     /// `UseSelfFndPnrs`: announced servers become push and pull partners.
-    pub use_found_partners: bool,
+    use_found_partners: bool = false;
     /// `InitTimePause`: nothing is answered before the first pull (Q193887).
-    pub pause_until_replicated: bool,
+    pause_until_replicated: bool = false;
     /// `BackupDirPath` with what belongs to it; `None`: no path is set.
-    pub backup: Option<BackupSettings>,
+    backup: Option<BackupSettings> = None;
     /// `LoggingOn`: without it no backup can be made (Q155040).
-    pub logging: bool,
+    logging: bool = true;
 }
 
 /// A timer or limit outside its documented range.
@@ -351,121 +365,6 @@ const fn hours(n: u64) -> SimDuration {
 }
 
 impl WinsProfile {
-    /// The row of this release and service pack.
-    pub fn new(version: WinsVersion, service_pack: u8) -> WinsProfile {
-        use WinsVersion::*;
-        let from = |first: WinsVersion, pack: u8| (version, service_pack) >= (first, pack);
-        let (renewal, extinction_interval, extinction_timeout) = match version {
-            Nt35 | Nt351 => (hours(96), hours(96), hours(96)),
-            Nt40 => (hours(144), hours(144), hours(144)),
-            W2k | W2k3 => (hours(144), hours(96), hours(144)),
-        };
-        let none = SimDuration::ZERO;
-        WinsProfile {
-            version,
-            service_pack,
-            renewal_interval: renewal,
-            extinction_interval,
-            extinction_timeout,
-            verification_interval: hours(576),
-            scavenge_every: None,
-            scavenge_chunk: 500,
-            scavenge_pause: SimDuration::from_millis(50),
-            replica_tombstones_wait: if from(W2k, 0) { SimDuration::from_days(3) } else { none },
-            own_tombstones_wait: false,
-            // The service pack of the fix is not listed; SP3 is taken.
-            tombstone_replicas_stay_long: !from(Nt40, 3),
-            scavenger_starts_wrong: false,
-            scavenge_drops_statics: version == Nt40 && service_pack < 3,
-            statics_dropped_above: 5000,
-            challenge_tries: 3,
-            challenge_interval: SimDuration::from_millis(500),
-            challenge_doubles: from(Nt40, 4),
-            challenge_joins: true,
-            challenges_max: 1024,
-            wack_ttl: 5,
-            wack_ttl_per_address: 4,
-            query_ttl: 0,
-            prepend_1b: true,
-            randomize_1c: false,
-            members_max: super::MEMBERS_MAX,
-            migrate_on: false,
-            migrate_on_1c: from(Nt40, 4),
-            group_overruns_static: !from(Nt40, 3),
-            group_overwrites_static: false,
-            static_members_stay: from(Nt351, 4),
-            special_group_masks: Vec::new(),
-            malformed_stops: version == Nt40 && !from(Nt40, 4),
-            burst_handling: from(Nt40, 4),
-            burst_queue_size: 500,
-            registration_queue_max: 25_000,
-            burst_answers_in_full: !from(Nt40, 4),
-            burst_enters_later: false,
-            burst_ttl_step: 300,
-            burst_rung: 100,
-            burst_rungs: 10,
-            commit: CommitMode::Lazy,
-            version_start: 0,
-            only_configured_partners: true,
-            statics_to_strangers: !from(W2k3, 0),
-            persistent_associations: from(W2k, 0),
-            replica_beats_own: !from(Nt40, 0),
-            multihomed_replicas_stick: !from(Nt351, 2),
-            serves_first_adapter: !from(Nt351, 4),
-            answers_from_first_adapter: from(Nt351, 4) && !from(Nt351, 5),
-            pulls_by_route: !from(Nt351, 4),
-            static_1c_merges: !from(Nt40, 0) || (version == Nt40 && service_pack == 4),
-            demand_after_silence: !from(W2k3, 0),
-            merge_takes_ownership: from(Nt40, 4),
-            push_on_1c_tombstone: from(Nt40, 5),
-            merge_keeps_version: !from(Nt351, 4),
-            merge_always_takes_ownership: false,
-            scavenge_raises_replicas: from(Nt40, 0) && !from(Nt40, 4),
-            release_1d_reaches_netbt: from(Nt351, 0) && !from(Nt40, 4),
-            replica_challenge_joins: from(W2k3, 0),
-            update_count_min: UPDATE_COUNT,
-            update_count_ignored: !from(Nt351, 0),
-            propagation_circulates: !from(Nt351, 0),
-            empty_range_is_error: !from(Nt351, 0),
-            partners_max: if from(Nt40, 4) { usize::MAX } else { 30 },
-            only_domain_names: false,
-            knows_replication_type: from(Nt40, 0),
-            past_start_time_ignored: !from(Nt40, 4),
-            pulls_drift: version == Nt40 && service_pack == 4,
-            blank_start_time_is_error: version == Nt40 && service_pack < 4,
-            bad_replica_stops_pull: !from(Nt40, 4),
-            merged_groups_never_age: !from(Nt40, 4),
-            long_names_refused: from(W2k, 0),
-            answers_strange_messages: from(W2k, 0),
-            persona_non_grata: Vec::new(),
-            persona_grata: None,
-            persona_max: if from(Nt40, 4) { usize::MAX } else { 99 },
-            persona_twice_fails: !from(W2k, 0),
-            persona_unsorted: version == Nt40,
-            persona_members_pass: version == Nt40,
-            pull_retries: 3,
-            detailed_events: false,
-            owners_max: match version {
-                Nt35 if service_pack < 2 => 25,
-                Nt35 | Nt351 => 100,
-                Nt40 if service_pack == 0 => 100,
-                Nt40 if service_pack <= 4 => 255,
-                _ => usize::MAX,
-            },
-            consistency_check: None,
-            consistency_check_at: hours(2),
-            checks_drift: !from(Nt40, 4),
-            checks_renumber: version == Nt40 && service_pack < 4,
-            verify_records_max: 30_000,
-            verify_with_partners: false,
-            multicast: None,
-            use_found_partners: false,
-            pause_until_replicated: false,
-            backup: None,
-            logging: true,
-        }
-    }
-
     /// Time between scavenging passes.
     pub fn scavenge_period(&self) -> SimDuration {
         self.scavenge_every.unwrap_or(self.renewal_interval / 2).max(SimDuration::from_secs(1))

@@ -166,7 +166,7 @@ impl NameRecord {
     }
     /// The addresses in stored order.
     pub fn addresses(&self) -> impl Iterator<Item = Ipv4Addr> + '_ {
-        self.members.as_slice().iter().map(|member| member.address)
+        self.members.iter().map(|member| member.address)
     }
     /// Whether this address is among them.
     pub fn has_address(&self, address: Ipv4Addr) -> bool {
@@ -190,7 +190,7 @@ impl NameRecord {
     }
     /// The members that count at `wall` for the server `own`; see [`NameRecord::is_live`].
     pub fn live_members(&self, own: Owner, wall: WallTime) -> impl Iterator<Item = &Member> + '_ {
-        self.members.as_slice().iter().filter(move |member| self.is_live(member, own, wall))
+        self.members.iter().filter(move |member| self.is_live(member, own, wall))
     }
 }
 

@@ -9,10 +9,10 @@
 //!
 //! Promised: no record leaves before its interval.
 
-use super::core::{Core, VerifyRequest};
-use super::io::{About, Observation, StoreOp, WinsEvent, WinsOutput};
+use super::core::{Core, Ctx};
+use super::io::{Observation, WinsEvent};
 use super::record::{NameRecord, Owner, RecordState, VersionId};
-use crate::base::{Now, Outbox, SimTime, WallTime, earliest};
+use crate::base::{Now, SimTime, WallTime, earliest};
 use crate::wire::{NetbiosName, ScopeId};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -90,43 +90,31 @@ impl Scavenger {
     }
 
     /// An administrator wants a pass. It begins at once, or after the one under way.
-    pub(super) fn scavenge_now(
-        &mut self,
-        core: &mut Core,
-        force: bool,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        self.want_pass(core, Wanted { manual: true, force, verify_only: false }, now, out);
+    pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
+        self.want_pass(Wanted { manual: true, force, verify_only: false }, ctx);
     }
 
     /// An administrator wants replicas verified (RAIW 2.2.2.12).
-    pub(super) fn verify_now(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        self.want_pass(core, Wanted { manual: true, force: false, verify_only: true }, now, out);
+    pub(super) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
+        self.want_pass(Wanted { manual: true, force: false, verify_only: true }, ctx);
     }
 
-    fn want_pass(
-        &mut self,
-        core: &mut Core,
-        wanted: Wanted,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    fn want_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
         if self.wanted.len() < WANTED_MAX {
             self.wanted.push_back(wanted);
         }
-        self.on_deadline(core, now, out);
+        self.on_deadline(ctx);
     }
 
     /// The periodic pass, and the next chunk of the one under way.
-    pub(super) fn on_deadline(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        if self.next_cleaning.is_some_and(|at| at <= now.time) {
-            let every = core.profile.verification_interval;
-            self.next_cleaning = (!every.is_zero()).then(|| now.time + every);
-            forget_unused_owners(core, out);
+    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+        if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
+            let every = ctx.core.profile.verification_interval;
+            self.next_cleaning = (!every.is_zero()).then(|| ctx.now.time + every);
+            forget_unused_owners(ctx);
         }
-        if self.next_pass.is_some_and(|at| at <= now.time) {
-            self.next_pass = Some(now.time + core.profile.scavenge_period());
+        if self.next_pass.is_some_and(|at| at <= ctx.now.time) {
+            self.next_pass = Some(ctx.now.time + ctx.core.profile.scavenge_period());
             if self.pass.is_none() && self.wanted.is_empty() {
                 self.wanted.push_back(Wanted::default());
             }
@@ -135,27 +123,21 @@ impl Scavenger {
         if self.pass.is_none()
             && let Some(wanted) = self.wanted.pop_front()
         {
-            self.begin_pass(core, wanted, now, out);
+            self.begin_pass(wanted, ctx);
         }
-        if self.pass.as_ref().is_some_and(|pass| pass.next_chunk <= now.time) {
-            self.scavenge_chunk(core, now, out);
+        if self.pass.as_ref().is_some_and(|pass| pass.next_chunk <= ctx.now.time) {
+            self.scavenge_chunk(ctx);
         }
     }
 
-    fn begin_pass(
-        &mut self,
-        core: &mut Core,
-        wanted: Wanted,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let own = core.own;
+    fn begin_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
+        let own = ctx.core.own;
         let mut versions: Vec<VersionId> = Vec::new();
-        let mut expired = core.names.expired(None, now.wall).peekable();
+        let mut expired = ctx.core.names.expired(None, ctx.now.wall).peekable();
         let any = expired.peek().is_some();
         if !wanted.verify_only {
             // Q149318: what the last pass has passed is not looked at again.
-            let from = match core.profile.scavenger_starts_wrong {
+            let from = match ctx.core.profile.scavenger_starts_wrong {
                 true => self.passed,
                 false => VersionId::ZERO,
             };
@@ -164,17 +146,17 @@ impl Scavenger {
             versions.sort_unstable();
         }
         if any {
-            core.log(WinsEvent::ScavengeStarted, out);
+            ctx.core.log(WinsEvent::ScavengeStarted, ctx.out);
         }
         if !versions.is_empty() {
-            core.log(WinsEvent::RangeToScavenge, out);
+            ctx.core.log(WinsEvent::RangeToScavenge, ctx.out);
         }
         self.pass = Some(Pass {
             wanted,
-            upto: now.wall,
+            upto: ctx.now.wall,
             own: versions.into(),
             cursor: None,
-            next_chunk: now.time,
+            next_chunk: ctx.now.time,
             released: 0,
             tombstoned: 0,
             deleted_own: 0,
@@ -183,81 +165,72 @@ impl Scavenger {
         });
     }
 
-    fn scavenge_chunk(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
+    fn scavenge_chunk(&mut self, ctx: &mut Ctx<'_>) {
         let Some(mut pass) = self.pass.take() else { return };
         let more = match pass.own.is_empty() {
             false => {
-                pass.scavenge_own(core, now, out);
+                pass.scavenge_own(ctx);
                 true
             }
-            true => pass.scavenge_replicas(core, now, out),
+            true => pass.scavenge_replicas(ctx),
         };
         // A last chunk of own records is followed by the replicas without a pause when there are few.
         let few = more && pass.own.is_empty() && pass.cursor.is_none();
-        if few && !pass.scavenge_replicas(core, now, out) || !more {
-            return self.end_scavenging(core, pass, now, out);
+        if few && !pass.scavenge_replicas(ctx) || !more {
+            return self.end_scavenging(pass, ctx);
         }
-        pass.next_chunk = now.time + core.profile.scavenge_pause;
+        pass.next_chunk = ctx.now.time + ctx.core.profile.scavenge_pause;
         self.pass = Some(pass);
     }
 
-    fn end_scavenging(
-        &mut self,
-        core: &mut Core,
-        mut pass: Pass,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        self.passed = core.own_maximum().next();
-        if core.profile.scavenge_drops_statics {
-            pass.deleted_replicas += drop_statics(core, out);
+    fn end_scavenging(&mut self, mut pass: Pass, ctx: &mut Ctx<'_>) {
+        self.passed = ctx.core.own_maximum().next();
+        if ctx.core.profile.scavenge_drops_statics {
+            pass.deleted_replicas += drop_statics(ctx);
         }
         let Wanted { manual, force, verify_only } = pass.wanted;
-        let mut verified = 0;
-        for (&owner, &due) in &pass.to_verify {
-            verified += due;
-            core.verifications_wanted.push(VerifyRequest { owner, due });
-        }
+        let verified = pass.to_verify.values().sum();
+        ctx.core.verifications_wanted.extend(pass.to_verify.keys());
         if pass.released + pass.tombstoned + pass.deleted_own > 0 {
-            core.log(WinsEvent::OwnScavenged, out);
+            ctx.core.log(WinsEvent::OwnScavenged, ctx.out);
         }
         if pass.deleted_replicas > 0 {
-            let forced = force && !core.profile.replica_tombstones_wait.is_zero();
+            let forced = force && !ctx.core.profile.replica_tombstones_wait.is_zero();
             let event =
                 if forced { WinsEvent::TombstonesForced } else { WinsEvent::TombstonesScavenged };
-            core.log(event, out);
+            ctx.core.log(event, ctx.out);
         }
-        let last = &mut core.counters.last;
+        let last = &mut ctx.core.counters.last;
         match manual {
-            true => last.scavenging_admin = Some(now.wall),
-            false => last.scavenging_periodic = Some(now.wall),
+            true => last.scavenging_admin = Some(ctx.now.wall),
+            false => last.scavenging_periodic = Some(ctx.now.wall),
         }
         if !verify_only {
-            last.scavenging_tombstones = Some(now.wall);
+            last.scavenging_tombstones = Some(ctx.now.wall);
         }
         if verified > 0 {
-            last.scavenging_verify = Some(now.wall);
+            last.scavenging_verify = Some(ctx.now.wall);
         }
         let Pass { released, tombstoned, .. } = pass;
         let deleted = pass.deleted_own + pass.deleted_replicas;
-        core.observe(Observation::Scavenged { released, tombstoned, deleted, verified }, out);
+        ctx.observe(Observation::Scavenged { released, tombstoned, deleted, verified });
         // What has been asked for meanwhile begins at the next look at the deadlines.
-        self.resume_at = (!self.wanted.is_empty()).then_some(now.time);
+        self.resume_at = (!self.wanted.is_empty()).then_some(ctx.now.time);
     }
 }
 
 impl Pass {
     /// The next chunk of own records, in the order of their versions.
-    fn scavenge_own(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        let own = core.own;
+    fn scavenge_own(&mut self, ctx: &mut Ctx<'_>) {
+        let own = ctx.core.own;
         let mut range: Option<(VersionId, VersionId)> = None;
-        for _ in 0..core.profile.scavenge_chunk.max(1) {
+        for _ in 0..ctx.core.profile.scavenge_chunk.max(1) {
             let Some(&version) = self.own.front() else { break };
-            let stored = core.names.of_owner(own, version..=version).next();
+            let stored = ctx.core.names.of_owner(own, version..=version).next();
             // It may have been refreshed, replaced or deleted since the pass began.
             let due = stored.filter(|record| record.stamp <= self.upto);
             if let Some((name, scope)) = due.map(|record| (record.name, record.scope.clone()))
-                && !self.scavenge_record(core, &name, &scope, now, out)
+                && !self.scavenge_record(&name, &scope, ctx)
             {
                 // No version can be given until the next reserve is durable: go on from here then.
                 break;
@@ -266,23 +239,19 @@ impl Pass {
             range = Some((range.map_or(version, |(first, _)| first), version));
         }
         if let Some((first, last)) = range {
-            core.log(WinsEvent::RangeScavenged, out);
-            core.log(WinsEvent::ScavengeOwnProgress, out);
-            core.observe(Observation::RangeScavenged { first, last }, out);
+            ctx.core.log(WinsEvent::RangeScavenged, ctx.out);
+            ctx.core.log(WinsEvent::ScavengeOwnProgress, ctx.out);
+            ctx.observe(Observation::RangeScavenged { first, last });
         }
     }
 
     /// The next chunk of replicas, oldest stamp first. Returns whether there are more.
-    fn scavenge_replicas(
-        &mut self,
-        core: &mut Core,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) -> bool {
-        let chunk = core.profile.scavenge_chunk.max(1) as usize;
-        let own = core.own;
+    fn scavenge_replicas(&mut self, ctx: &mut Ctx<'_>) -> bool {
+        let chunk = ctx.core.profile.scavenge_chunk.max(1) as usize;
+        let own = ctx.core.own;
         type Due = ((WallTime, u32), Option<(NetbiosName, ScopeId)>);
-        let due: Vec<Due> = core
+        let due: Vec<Due> = ctx
+            .core
             .names
             .expired(self.cursor, self.upto)
             .take(chunk)
@@ -296,60 +265,55 @@ impl Pass {
         for (entry, replica) in due {
             if let Some((name, scope)) = replica {
                 replicas = true;
-                self.scavenge_record(core, &name, &scope, now, out);
+                self.scavenge_record(&name, &scope, ctx);
             }
             self.cursor = Some(entry);
         }
         if replicas {
-            core.log(WinsEvent::ScavengeReplicaProgress, out);
+            ctx.core.log(WinsEvent::ScavengeReplicaProgress, ctx.out);
         }
         more
     }
 
     /// Does what one record's stamp calls for. Returns false when a version was needed and none is left.
-    fn scavenge_record(
-        &mut self,
-        core: &mut Core,
-        name: &NetbiosName,
-        scope: &ScopeId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) -> bool {
-        let Some(stored) = core.names.get(name, scope) else { return true };
-        let step = self.step_for(core, stored, now);
-        let own = stored.owner == core.own;
+    fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
+        let Some(stored) = ctx.core.names.get(name, scope) else { return true };
+        let step = self.step_for(ctx.core, stored, ctx.now);
+        let own = stored.owner == ctx.core.own;
         match step {
             Step::Leave => {}
             Step::Verify => {
                 let (owner, mut record) = (stored.owner, stored.clone());
-                if core.profile.scavenge_raises_replicas {
+                if ctx.core.profile.scavenge_raises_replicas {
                     // The fault Q187555: our number under the owner's name.
-                    let Some(version) = core.assign_version(*name, out) else { return false };
+                    let Some(version) = ctx.core.assign_version(*name, ctx.out) else {
+                        return false;
+                    };
                     record.version = version;
-                    core.put(record, out);
+                    ctx.core.put(record, ctx.out);
                 }
                 *self.to_verify.entry(owner).or_default() += 1;
             }
             Step::Delete => {
                 let count = if own { &mut self.deleted_own } else { &mut self.deleted_replicas };
                 *count += 1;
-                core.delete(name, scope, out);
+                ctx.core.delete(name, scope, ctx.out);
             }
             Step::Release => {
                 let mut record = stored.clone();
                 record.state = RecordState::Released;
-                record.stamp = now.wall + core.profile.extinction_interval;
+                record.stamp = ctx.now.wall + ctx.core.profile.extinction_interval;
                 self.released += 1;
-                core.put(record, out);
+                ctx.core.put(record, ctx.out);
             }
             Step::Entomb => {
                 let mut record = stored.clone();
-                let Some(version) = core.assign_version(*name, out) else { return false };
+                let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
                 record.state = RecordState::Tombstone;
                 record.version = version;
-                record.stamp = now.wall + core.profile.extinction_timeout;
+                record.stamp = ctx.now.wall + ctx.core.profile.extinction_timeout;
                 self.tombstoned += 1;
-                core.put(record, out);
+                ctx.core.put(record, ctx.out);
             }
         }
         true
@@ -377,29 +341,25 @@ impl Pass {
 }
 
 /// The bug of Q164631: static replicas beyond a number are lost. Returns how many were.
-fn drop_statics(core: &mut Core, out: &mut Outbox<WinsOutput>) -> u32 {
-    let own = core.own;
-    let keep = core.profile.statics_dropped_above as usize;
-    let statics = core.names.iter().filter(|r| r.is_static() && r.owner != own);
+fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
+    let own = ctx.core.own;
+    let keep = ctx.core.profile.statics_dropped_above as usize;
+    let statics = ctx.core.names.iter().filter(|r| r.is_static() && r.owner != own);
     let mut lost: Vec<(NetbiosName, ScopeId)> =
         statics.map(|record| (record.name, record.scope.clone())).collect();
     lost.sort_unstable();
     let lost = lost.get(keep..).unwrap_or_default();
     for (name, scope) in lost {
-        core.delete(name, scope, out);
+        ctx.core.delete(name, scope, ctx.out);
     }
     lost.len() as u32
 }
 
 /// Owners of whom nothing is left here are forgotten (event 4267, later 4288).
-fn forget_unused_owners(core: &mut Core, out: &mut Outbox<WinsOutput>) {
-    let own = core.own;
-    let others = core.names.owners().map(|(owner, _)| owner).filter(|&owner| owner != own);
+fn forget_unused_owners(ctx: &mut Ctx<'_>) {
+    let own = ctx.core.own;
+    let others = ctx.core.names.owners().map(|(owner, _)| owner).filter(|&owner| owner != own);
     for owner in others.collect::<Vec<_>>() {
-        if core.names.forget_owner(owner) {
-            core.store(StoreOp::ForgetOwner { owner }, out);
-            let about = About::peer(owner.address());
-            core.log_about(WinsEvent::OwnerRemoved, about, out);
-        }
+        ctx.core.forget_owner(owner, ctx.out);
     }
 }

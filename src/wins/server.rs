@@ -1,7 +1,7 @@
 //! The WINS server as a machine: every input goes to the file that knows its rules.
 
 use super::backup::Backups;
-use super::core::Core;
+use super::core::{Core, Ctx};
 use super::counters::Counters;
 use super::exchanges::Challenges;
 use super::io::{
@@ -12,7 +12,7 @@ use super::masters::DomainMasters;
 use super::names::NameTable;
 use super::partners::{Partner, list_prevents_start};
 use super::profile::WinsProfile;
-use super::record::{NameRecord, Owner, VersionId};
+use super::record::{NameRecord, Owner, VersionId, is_a_host};
 use super::replication::Replication;
 use super::reply::{Request, too_many_addresses};
 use super::scavenge::Scavenger;
@@ -145,7 +145,7 @@ impl WinsServer {
         self.scavenger.start(now.time + pass, now.time + cleaning);
         self.backups.start(&self.core, now);
         self.check_own_address(out);
-        self.replication.start(&mut self.core, now, out);
+        self.replication.start(&mut Ctx { core: &mut self.core, now, out });
     }
 
     /// The intervals are fitted to those of the partners (events 4150, 4151).
@@ -163,14 +163,15 @@ impl WinsServer {
     /// An adapter without an address, or that of a RAS wrapper, makes an owner nobody can reach (Q156204).
     fn check_own_address(&self, out: &mut Outbox<WinsOutput>) {
         let address = self.core.own.address();
-        if address.is_unspecified() || address.is_broadcast() || address.is_multicast() {
+        if !is_a_host(address) {
             self.core.log_about(WinsEvent::WrongOwnAddress, About::peer(address), out);
         }
     }
 
     fn stop(&mut self, at_stop: bool, now: Now, out: &mut Outbox<WinsOutput>) {
-        self.replication.stop(&mut self.core, now, out);
-        self.backups.stop(&self.core, at_stop, out);
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        self.replication.stop(ctx);
+        self.backups.stop(at_stop, ctx);
         self.challenges.clear();
         self.scavenger.stop();
         self.statics.clear();
@@ -244,39 +245,36 @@ impl WinsServer {
     }
 
     fn operator(&mut self, action: OperatorAction, now: Now, out: &mut Outbox<WinsOutput>) {
-        let (core, replication) = (&mut self.core, &mut self.replication);
+        let replication = &mut self.replication;
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
         match action {
             OperatorAction::AddStatic(mapping) => self.statics.push_back(mapping),
             OperatorAction::DeleteRecord { name, scope } => {
-                core.delete(&name, &scope, out);
+                self.core.delete(&name, &scope, out);
             }
             OperatorAction::TombstoneRecord { name, scope } => {
                 self.tombstone(&name, &scope, now, out);
             }
-            OperatorAction::DeleteOwner { owner } => core.delete_owner(Owner(owner), out),
-            OperatorAction::PutRecord(record) => core.put_record(record, now, out),
+            OperatorAction::DeleteOwner { owner } => self.core.delete_owner(Owner(owner), out),
+            OperatorAction::PutRecord(record) => self.core.put_record(record, now, out),
             OperatorAction::ImportLmhosts { text } => self.import_lmhosts(&text, out),
-            OperatorAction::PullNow { partner } => replication.pull_now(core, partner, now, out),
+            OperatorAction::PullNow { partner } => replication.pull_now(partner, ctx),
             OperatorAction::PushNow { partner, propagate } => {
-                replication.push_now(core, partner, propagate, now, out);
+                replication.push_now(partner, propagate, ctx)
             }
-            OperatorAction::Scavenge { force } => {
-                self.scavenger.scavenge_now(core, force, now, out)
-            }
-            OperatorAction::VerifyNow => self.scavenger.verify_now(core, now, out),
-            OperatorAction::Backup => {
-                self.backups.begin(&self.core, BackupReason::Operator, now, out);
-            }
+            OperatorAction::Scavenge { force } => self.scavenger.scavenge_now(force, ctx),
+            OperatorAction::VerifyNow => self.scavenger.verify_now(ctx),
+            OperatorAction::Backup => self.backups.begin(BackupReason::Operator, ctx),
             OperatorAction::DeleteStaticMember { name, scope, address } => {
                 if let Err(error) = self.delete_static_member(&name, &scope, address, out) {
                     self.core.observe(Observation::StaticRefused { error }, out);
                 }
             }
-            OperatorAction::CheckConsistency => replication.check_now(core, now, out),
+            OperatorAction::CheckConsistency => replication.check_now(ctx),
             OperatorAction::SetPartners(partners) => {
-                core.log(WinsEvent::ConfigurationChanged, out);
-                core.counters.last.initialisation = Some(now.wall);
-                replication.set_partners(core, partners, now, out);
+                ctx.core.log(WinsEvent::ConfigurationChanged, ctx.out);
+                ctx.core.counters.last.initialisation = Some(now.wall);
+                replication.set_partners(partners, ctx);
                 self.fit_intervals(out);
             }
         }
@@ -287,7 +285,7 @@ impl WinsServer {
         self.core.reserve_versions(out);
         self.enter_statics(now, out);
         self.begin_wanted(now, out);
-        self.replication.after_input(&mut self.core, now, out);
+        self.replication.after_input(&mut Ctx { core: &mut self.core, now, out });
         self.core.reserve_versions(out);
     }
 }
@@ -300,7 +298,8 @@ impl Machine for WinsServer {
         if !self.running && !matches!(input, WinsInput::Start) {
             return;
         }
-        let (core, replication) = (&mut self.core, &mut self.replication);
+        let replication = &mut self.replication;
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
         match input {
             WinsInput::Start if self.running => {}
             WinsInput::Start => self.start(now, out),
@@ -312,23 +311,16 @@ impl Machine for WinsServer {
                 self.datagram(from, bytes, Some(queued), now, out);
             }
             WinsInput::StreamOpened { stream, peer } => {
-                replication.stream_opened(core, stream, peer, now, out);
+                replication.stream_opened(stream, peer, ctx)
             }
-            WinsInput::StreamConnected { stream } => {
-                replication.stream_connected(core, stream, now, out);
+            WinsInput::StreamConnected { stream } => replication.stream_connected(stream, ctx),
+            WinsInput::StreamData { stream, bytes } => replication.stream_data(stream, bytes, ctx),
+            WinsInput::StreamRefused { stream } | WinsInput::StreamClosed { stream } => {
+                replication.lose(stream, ctx);
             }
-            WinsInput::StreamRefused { stream } => {
-                replication.stream_refused(core, stream, now, out);
-            }
-            WinsInput::StreamData { stream, bytes } => {
-                replication.stream_data(core, stream, bytes, now, out);
-            }
-            WinsInput::StreamClosed { stream } => {
-                replication.stream_closed(core, stream, now, out);
-            }
-            WinsInput::Discovery { bytes, .. } => replication.discovered(core, bytes, now, out),
-            WinsInput::Durable { ticket } => core.durable(ticket),
-            WinsInput::BackupDone { ok } => self.backups.done(core, ok, now, out),
+            WinsInput::Discovery { bytes, .. } => replication.discovered(bytes, ctx),
+            WinsInput::Durable { ticket } => self.core.durable(ticket),
+            WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),
             WinsInput::Operator(action) => self.operator(action, now, out),
         }
         if self.running {
@@ -341,10 +333,11 @@ impl Machine for WinsServer {
             return;
         }
         self.challenge_deadlines(now, out);
-        self.scavenger.on_deadline(&mut self.core, now, out);
-        self.backups.on_deadline(&self.core, now, out);
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        self.scavenger.on_deadline(ctx);
+        self.backups.on_deadline(ctx);
         if self.replication.next_deadline().is_some_and(|at| at <= now.time) {
-            self.replication.on_deadline(&mut self.core, now, out);
+            self.replication.on_deadline(ctx);
         }
         self.settle(now, out);
     }

@@ -10,11 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const CIRCLE_MAX: usize = 4;
 
 /// Folders with a larger one, its size, and why it is left.
-const LARGER: [(&str, usize, &str); 3] = [
-    ("registry", 5, "a tree, its hives and its watchers hand each other their errors and events"),
-    ("sim", 6, "a host holds its services, and they name the world"),
-    ("wins", 6, "replication is one machine, written in a file for each of its tasks"),
-];
+const LARGER: [(&str, usize, &str); 1] =
+    [("sim", 6, "a host holds its services, and they name the world")];
 
 /// A module: what it imports, and which path each name has that it imported.
 #[derive(Default)]

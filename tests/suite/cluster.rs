@@ -1,8 +1,8 @@
 //! Clusters in a world: what the parts do together, from the first boot to a failover and back.
 
 use crate::cluster_support::{
-    APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, Lab, config, config_with_wins, large,
-    wins,
+    APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, HandmadeWorld, config, config_with_wins,
+    large, wins,
 };
 use winstorm::base::SimDuration;
 use winstorm::cluster::world::ClusterNews;
@@ -14,7 +14,7 @@ use winstorm::sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Sig
 use winstorm::sim::{Death, HostId, What};
 
 /// How long a resource was not online after the last time it was, at most.
-fn downtime(lab: &Lab, resource: ResourceId) -> SimDuration {
+fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
     for happening in lab.inner.world.happenings.iter() {
         let Some(news) = happening.what.news() else { continue };
@@ -36,13 +36,13 @@ fn downtime(lab: &Lab, resource: ResourceId) -> SimDuration {
     longest
 }
 
-fn owners(lab: &Lab) -> [Option<NodeId>; 2] {
+fn owners(lab: &HandmadeWorld) -> [Option<NodeId>; 2] {
     [CLUSTER_GROUP, APP_GROUP].map(|group| lab.owner(group))
 }
 
 #[test]
 fn two_nodes_form_and_join_and_everything_comes_online() {
-    let lab = Lab::up(config(ClusterProfile::w2k(2), 2), 1);
+    let lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 1);
     assert_eq!(owners(&lab), [Some(NodeId(1)); 2], "{}", lab.history());
     assert!(lab.all_online());
     for host in 0..2 {
@@ -56,7 +56,7 @@ fn two_nodes_form_and_join_and_everything_comes_online() {
 
 #[test]
 fn a_move_takes_the_checkpointed_key_along() {
-    let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 2);
+    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 2);
     lab.run_for(35);
     let counted = lab.count(0).expect("it counts");
     lab.ask(0, Control::MoveGroup { group: APP_GROUP, to: Some(NodeId(2)) });
@@ -70,7 +70,7 @@ fn a_move_takes_the_checkpointed_key_along() {
 #[test]
 fn the_other_node_takes_over_within_half_a_minute() {
     for how in [Death::Crash, Death::PowerCut] {
-        let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 3);
+        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 3);
         lab.run_for(100);
         let counted = lab.count(0).expect("it counts");
         lab.act(0, |world, kernel| world.kill(HostId(0), how, kernel));
@@ -86,7 +86,7 @@ fn the_other_node_takes_over_within_half_a_minute() {
 
 #[test]
 fn a_node_comes_back_and_joins() {
-    let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 4);
+    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 4);
     lab.act(0, |world, kernel| world.kill(HostId(0), Death::Crash, kernel));
     lab.run_for(60);
     lab.boot(0, SimDuration::from_secs(30));
@@ -106,7 +106,7 @@ fn a_node_comes_back_and_joins() {
 #[test]
 fn the_same_seed_gives_the_same_history() {
     let run = || {
-        let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 5);
+        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 5);
         lab.act(0, |world, kernel| world.kill(HostId(0), Death::PowerCut, kernel));
         lab.run_for(60);
         (lab.kernel.digest(), lab.kernel.events_dispatched())
@@ -117,10 +117,10 @@ fn the_same_seed_gives_the_same_history() {
 #[test]
 fn a_clustered_wins_knows_its_clients_after_a_failover() {
     let config = config_with_wins(ClusterProfile::w2k(2));
-    let mut lab = Lab::with_wins(config, 7, Some(wins())).started();
+    let mut lab = HandmadeWorld::with_wins(config, 7, Some(wins())).started();
     lab.run_for(120);
     assert!(lab.all_online(), "{}", lab.history());
-    let known = |lab: &Lab, host| {
+    let known = |lab: &HandmadeWorld, host| {
         lab.world().host(HostId(host)).wins().map(|wins| wins.core().names.iter().count())
     };
     let before = known(&lab, 0).expect("WINS runs on node 1");
@@ -140,7 +140,7 @@ fn a_clustered_wins_knows_its_clients_after_a_failover() {
 
 #[test]
 fn four_nodes_run_a_hundred_resources_for_two_hours() {
-    let mut lab = Lab::up(large(25), 8);
+    let mut lab = HandmadeWorld::up(large(25), 8);
     assert!(lab.all_online(), "{}", lab.history());
     lab.inner.world.happenings.clear();
     lab.run_for(2 * 3600);
@@ -156,12 +156,12 @@ fn four_nodes_run_a_hundred_resources_for_two_hours() {
 
 #[test]
 fn a_group_nobody_knows_is_nobodys() {
-    let lab = Lab::up(config(ClusterProfile::w2k(2), 2), 6);
+    let lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 6);
     assert_eq!(lab.owner(GroupId(7)), None);
 }
 
 /// Files of the quorum disk that belong to checkpoints.
-fn checkpoint_files(lab: &Lab) -> Vec<String> {
+fn checkpoint_files(lab: &HandmadeWorld) -> Vec<String> {
     let cluster = &lab.world().clusters()[0];
     let disk = cluster.spec().disks[0].signature;
     let mut names = cluster.bus(lab.world()).file_names(disk, "");
@@ -170,7 +170,7 @@ fn checkpoint_files(lab: &Lab) -> Vec<String> {
 }
 
 /// The checkpoints in the list of each node that is up.
-fn listed(lab: &Lab, host: u32) -> usize {
+fn listed(lab: &HandmadeWorld, host: u32) -> usize {
     let part = lab.world().host(HostId(host)).cluster().expect("a node");
     part.service().expect("its service runs").database().all_checkpoints().len()
 }
@@ -179,7 +179,7 @@ fn listed(lab: &Lab, host: u32) -> usize {
 #[test]
 fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
     for asked in 0..2 {
-        let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 9);
+        let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 9);
         lab.run_for(30);
         lab.ask(asked, Control::MoveGroup { group: APP_GROUP, to: Some(NodeId(2)) });
         lab.run_for(60);
@@ -217,7 +217,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
 }
 
 /// Entries of event logs from here on, of either node.
-fn logged(lab: &Lab, from: usize) -> Vec<u16> {
+fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
     let of = |what: &What| match what {
         What::Logged(entry) => Some(entry.id),
         _ => None,
@@ -232,8 +232,8 @@ fn logged(lab: &Lab, from: usize) -> Vec<u16> {
 }
 
 /// What the event logs say of a data disk to which this was done while its group was offline.
-fn mount_after(harm: impl Fn(&mut Lab, Signature)) -> (Vec<u16>, bool) {
-    let mut lab = Lab::up(config(ClusterProfile::w2k(2), 2), 10);
+fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool) {
+    let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 10);
     lab.ask(0, Control::OfflineGroup(APP_GROUP));
     lab.run_for(30);
     harm(&mut lab, Signature(0xB0));
@@ -249,7 +249,7 @@ fn mount_after(harm: impl Fn(&mut Lab, Signature)) -> (Vec<u16>, bool) {
 #[test]
 fn a_disk_that_cannot_be_mounted_says_why() {
     let media = |error: MediaError| {
-        move |lab: &mut Lab, disk| {
+        move |lab: &mut HandmadeWorld, disk| {
             let fault = BusFault::Media { disk, error: error.clone() };
             lab.act(0, |world, kernel| assert!(world.bus_fault(0, &fault, kernel)));
         }
@@ -257,7 +257,7 @@ fn a_disk_that_cannot_be_mounted_says_why() {
     assert_eq!(mount_after(|_, _| ()), (vec![], true));
     assert_eq!(mount_after(media(MediaError::Major)), (vec![], true), "the check mends it");
     assert_eq!(mount_after(media(MediaError::Severe)), (vec![1066], false));
-    let blank = |lab: &mut Lab, disk| {
+    let blank = |lab: &mut HandmadeWorld, disk| {
         let new = SharedDiskSpec { formatted: false, ..SharedDiskSpec::new(disk) };
         lab.act(0, |world, kernel| {
             let change = |bus: &mut SharedBus, now| {

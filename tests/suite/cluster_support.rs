@@ -39,7 +39,7 @@ pub const APP: ResourceId = ResourceId(6);
 pub const KEY: &str = r"Software\Lab\App";
 
 /// A world with one cluster, and everything that happened in it.
-pub struct Lab {
+pub struct HandmadeWorld {
     pub kernel: Kernel,
     pub inner: Inner,
 }
@@ -226,14 +226,14 @@ pub fn key() -> KeyPath {
     KeyPath::parse(KEY).expect("a path")
 }
 
-impl Lab {
+impl HandmadeWorld {
     /// A cluster with this set-up, all nodes off. Host 0 is node 1.
-    pub fn new(config: ClusterConfig, seed: u64) -> Lab {
-        Lab::with_wins(config, seed, None)
+    pub fn new(config: ClusterConfig, seed: u64) -> HandmadeWorld {
+        HandmadeWorld::with_wins(config, seed, None)
     }
 
     /// The same with a WINS server behind its WINS resource, and a client that knows it as its only server.
-    pub fn with_wins(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> Lab {
+    pub fn with_wins(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> HandmadeWorld {
         let streams = Streams::new(seed);
         let mut kernel = Kernel::new();
         let nodes = config.nodes.len();
@@ -301,16 +301,16 @@ impl Lab {
             install_clustered_wins(&mut world, HostId(node as u32), &path, wins, &mut kernel);
         }
         world.add_cluster(spec, bus, &mut kernel);
-        Lab { kernel, inner: Inner { world } }
+        HandmadeWorld { kernel, inner: Inner { world } }
     }
 
     /// The same, with the nodes switched on one after the other, and time to come up.
-    pub fn up(config: ClusterConfig, seed: u64) -> Lab {
-        Lab::new(config, seed).started()
+    pub fn up(config: ClusterConfig, seed: u64) -> HandmadeWorld {
+        HandmadeWorld::new(config, seed).started()
     }
 
     /// Switches everything on.
-    pub fn started(self) -> Lab {
+    pub fn started(self) -> HandmadeWorld {
         let mut lab = self;
         for host in 0..lab.inner.world.hosts().len() as u32 {
             lab.boot(host, SimDuration::from_secs(30 + 60 * u64::from(host)));

@@ -5,10 +5,9 @@
 //! again. They run side by side in one process: none may change the current directory or the environment, and
 //! each has ports, loopback addresses and folders of its own. Only what counts allocations is elsewhere, in
 //! `tests/memory`. Shared fixtures: `lab` (whole runs from a scenario's text), `loopback_support` (the
-//! program as a server, and clients), `cluster_support`, `net_support`, `bench_of_partners`.
+//! program as a server, and clients), `cluster_support`, `net_support`.
 
 mod ask;
-mod bench_of_partners;
 mod can_fail;
 mod captures;
 mod captures_of_scenarios;
@@ -51,7 +50,6 @@ mod printed_commands;
 mod readme;
 mod registries;
 mod replication;
-mod replication_rules;
 mod report;
 mod scenario_errors;
 mod scenario_files;

@@ -313,21 +313,3 @@ fn every_write_and_sync_of_a_real_server() {
         assert_eq!(lost > 0, mode == CommitMode::Lazy, "lazy commits lose something, strict never");
     }
 }
-
-/// While a holder is asked whether it keeps a name that a replica wants, the replica is nowhere but in
-/// memory. How far pulls came is stored without it, so that a restart pulls it again.
-#[test]
-fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
-    use crate::bench_of_partners::{A, Bench, host, partner, unique, w2k3};
-    let mut bench = Bench::new(w2k3(), vec![partner(A)]);
-    bench.register("DESK", 7, false);
-    bench.feed(A, A, &[unique("OTHER", 5, 5), unique("DESK", 6, 8), unique("THIRD", 7, 9)]);
-    assert_eq!((bench.maximum(A), bench.stored_maxima[&A]), (7, 5));
-    // The next pull does not ask for it again, and does not forget it either.
-    bench.feed(A, A, &[unique("FOURTH", 8, 10)]);
-    assert_eq!((bench.maximum(A), bench.stored_maxima[&A]), (8, 5));
-    bench.wait(SimDuration::from_secs(30));
-    let desk = bench.record("DESK").expect("a record");
-    assert!(desk.has_address(host(8)), "nobody answered for the old address");
-    assert_eq!(bench.stored_maxima[&A], 8);
-}

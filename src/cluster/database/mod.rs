@@ -145,125 +145,26 @@ impl Database {
     /// # Errors
     /// A key or value to remove does not exist, or a path, a name or data are none that a registry takes.
     pub fn apply(&mut self, changes: &[DbChange]) -> Result<(), RegistryError> {
-        let mut undo = Vec::new();
-        let result = self.apply_each(changes, &mut undo);
-        if result.is_err() {
-            self.take_back_all(undo);
+        match changes {
+            // A registry that refuses one is as it was.
+            [change] => change_hive(&mut self.hive, change),
+            _ => self.changed(changes).map(|hive| self.hive = hive),
         }
-        result
     }
 
     /// Whether [`Database::apply`] would take these changes; the database is left as it was.
     ///
     /// # Errors
     /// The same as those of [`Database::apply`].
-    pub fn accepts(&mut self, changes: &[DbChange]) -> Result<(), RegistryError> {
-        let mut undo = Vec::new();
-        let result = self.apply_each(changes, &mut undo);
-        self.take_back_all(undo);
-        result
+    pub fn accepts(&self, changes: &[DbChange]) -> Result<(), RegistryError> {
+        self.changed(changes).map(drop)
     }
 
-    fn apply_each(
-        &mut self,
-        changes: &[DbChange],
-        undo: &mut Vec<Undo>,
-    ) -> Result<(), RegistryError> {
-        changes.iter().try_for_each(|change| self.apply_one(change, undo))
-    }
-
-    fn take_back_all(&mut self, undo: Vec<Undo>) {
-        for step in undo.into_iter().rev() {
-            self.take_back(step).expect("what was done a moment ago can be undone");
-        }
-    }
-
-    fn apply_one(&mut self, change: &DbChange, undo: &mut Vec<Undo>) -> Result<(), RegistryError> {
-        match change {
-            DbChange::CreateKey(key) => {
-                let path = below_hive(key)?;
-                let highest = self.highest_missing(&path);
-                self.hive.create(&path)?;
-                undo.extend(highest.map(Undo::Created));
-            }
-            DbChange::DeleteKey(key) => {
-                let path = self.as_written(&hive_path().join(key)?);
-                let gone = self.hive.key(&path).cloned();
-                self.hive.delete_tree(&path)?;
-                undo.extend(gone.map(|gone| Undo::Deleted(path, Box::new(gone))));
-            }
-            DbChange::SetValue { key, name, data } => {
-                let path = below_hive(key)?;
-                let highest = self.highest_missing(&path);
-                let before = self.hive.get(&path, name).cloned();
-                self.hive.set(&path, name, Value::from(data))?;
-                undo.push(match (highest, before) {
-                    (Some(highest), _) => Undo::Created(highest),
-                    (None, Some(before)) => Undo::Changed(path, name.clone(), before),
-                    (None, None) => Undo::Set(path, name.clone()),
-                });
-            }
-            DbChange::DeleteValue { key, name } => {
-                let path = below_hive(key)?;
-                let name = self.name_as_written(&path, name);
-                let before = self.hive.delete_value(&path, &name)?;
-                undo.push(Undo::Changed(path, name, before));
-            }
-        }
-        Ok(())
-    }
-
-    /// The key nearest to the root that making this one would make.
-    fn highest_missing(&self, path: &KeyPath) -> Option<KeyPath> {
-        let mut missing = None;
-        let mut key = Some(path.clone());
-        while let Some(path) = key.filter(|key| !self.hive.exists(key)) {
-            key = path.parent();
-            missing = Some(path);
-        }
-        missing
-    }
-
-    /// The path in the case its keys were made with: what is put back must look as it did.
-    fn as_written(&self, path: &KeyPath) -> KeyPath {
-        let mut above = KeyPath::root();
-        for name in path.names() {
-            let found = above.join(name).ok().and_then(|below| self.hive.key(&below));
-            let siblings = self.hive.key(&above).into_iter().flat_map(Key::keys);
-            let mut same = siblings.filter(|(_, key)| found.is_some_and(|f| std::ptr::eq(f, *key)));
-            let written = same.next().and_then(|(written, _)| above.join(written).ok());
-            let Some(written) = written else { return path.clone() };
-            above = written;
-        }
-        above
-    }
-
-    fn name_as_written(&self, path: &KeyPath, name: &str) -> String {
-        let found = self.hive.get(path, name);
-        let siblings = self.hive.key(path).into_iter().flat_map(Key::values);
-        let mut same = siblings.filter(|(_, value)| found.is_some_and(|f| std::ptr::eq(f, *value)));
-        same.next().map_or(name, |(written, _)| written).to_string()
-    }
-
-    fn take_back(&mut self, step: Undo) -> Result<(), RegistryError> {
-        match step {
-            Undo::Created(path) => self.hive.delete_tree(&path),
-            Undo::Deleted(path, key) => self.put_back(&path, &key),
-            Undo::Set(path, name) => self.hive.delete_value(&path, &name).map(drop),
-            Undo::Changed(path, name, value) => self.hive.set(&path, &name, value),
-        }
-    }
-
-    fn put_back(&mut self, path: &KeyPath, key: &Key) -> Result<(), RegistryError> {
-        self.hive.create(path)?;
-        self.hive.set_security(path, key.security().cloned())?;
-        for (name, value) in key.values() {
-            self.hive.set(path, name, value.clone())?;
-        }
-        for (name, below) in key.keys() {
-            self.put_back(&path.join(name)?, below)?;
-        }
-        Ok(())
+    /// A copy of the hive with these changes. It shares all keys that are not on the way to one.
+    fn changed(&self, changes: &[DbChange]) -> Result<Registry, RegistryError> {
+        let mut hive = self.hive.clone();
+        changes.iter().try_for_each(|change| change_hive(&mut hive, change))?;
+        Ok(hive)
     }
 
     /// The hive's own key.
@@ -277,12 +178,18 @@ impl Database {
     }
 }
 
-/// What undoes a change.
-enum Undo {
-    Created(KeyPath),
-    Deleted(KeyPath, Box<Key>),
-    Set(KeyPath, String),
-    Changed(KeyPath, String, Value),
+/// Changes the cluster hive in a registry.
+pub(super) fn change_hive(registry: &mut Registry, change: &DbChange) -> Result<(), RegistryError> {
+    match change {
+        DbChange::CreateKey(key) => registry.create(&below_hive(key)?).map(drop),
+        DbChange::DeleteKey(key) => registry.delete_tree(&hive_path().join(key)?),
+        DbChange::SetValue { key, name, data } => {
+            registry.set(&below_hive(key)?, name, data.into())
+        }
+        DbChange::DeleteValue { key, name } => {
+            registry.delete_value(&below_hive(key)?, name).map(drop)
+        }
+    }
 }
 
 fn hive_path() -> KeyPath {

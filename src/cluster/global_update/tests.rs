@@ -2,14 +2,16 @@
 //! have, in one order, and what was promised is there.
 
 use super::*;
-use crate::base::{Now, Outbox, SimTime, Stream, Streams, WallTime};
+use crate::base::Streams;
+use crate::cluster::tests::lab::{Around, Lab, cluster};
 use crate::cluster::{
-    ClusterConfig, ClusterError, ClusterProfile, DbChange, DbData, NodeConfig, NodeId, NodeSet,
-    QuorumKind, Update,
+    ClusterError, ClusterProfile, DbChange, DbData, NodeId, NodeSet, QuorumKind, Update,
 };
 
-struct Lab {
-    config: ClusterConfig,
+type UpdateLab = Lab<AroundUpdates>;
+
+#[derive(Default)]
+struct AroundUpdates {
     nodes: Vec<GlobalUpdates>,
     alive: NodeSet,
     /// Messages on their way, by sender and receiver, in order.
@@ -24,23 +26,20 @@ struct Lab {
     halted: bool,
     /// Nodes that have still to hear who the members are.
     to_tell: Vec<VecDeque<NodeSet>>,
-    chance: Stream,
 }
 
-impl Lab {
-    fn new(count: u8, profile: ClusterProfile, seed: u64) -> Lab {
-        let node = |i| NodeConfig { name: format!("node-{i}"), addresses: Vec::new() };
-        let config = ClusterConfig {
-            name: "mars".into(),
-            profile,
-            nodes: (0..count).map(node).collect(),
-            networks: Vec::new(),
-            disks: Vec::new(),
-            quorum: QuorumKind::Local,
-            groups: Vec::new(),
-            resources: Vec::new(),
-        };
-        let mut lab = Lab {
+impl Around for AroundUpdates {
+    type Later = std::convert::Infallible;
+
+    /// No time passes here: chance alone says what is next.
+    fn happen(_: &mut UpdateLab, _: Self::Later) {}
+}
+
+impl UpdateLab {
+    fn new(count: u8, profile: ClusterProfile, seed: u64) -> UpdateLab {
+        let mut config = cluster(count, 0, 0, profile);
+        config.quorum = QuorumKind::Local;
+        let around = AroundUpdates {
             nodes: (0..count).map(|_| GlobalUpdates::new(1)).collect(),
             alive: config.node_ids().collect(),
             wires: BTreeMap::new(),
@@ -50,9 +49,8 @@ impl Lab {
             refused: Vec::new(),
             halted: false,
             to_tell: vec![VecDeque::new(); count.into()],
-            chance: Streams::new(seed).stream("lab"),
-            config,
         };
+        let mut lab = Lab::of(around, config, seed);
         lab.act(NodeId(1), |gum, step| gum.formed(0, step));
         let all = lab.alive;
         let snapshot = lab.nodes[0].snapshot();
@@ -67,12 +65,8 @@ impl Lab {
     }
 
     fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut Step<'_>)) {
-        let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
-        let now = Now { time: SimTime::ZERO, wall: WallTime::NEVER };
         let i = node.0 as usize - 1;
-        let mut step =
-            Step { now, config: &self.config, me: node, out: &mut out, notices: &mut notices };
-        act(&mut self.nodes[i], &mut step);
+        let (_, notices) = self.turn(node, |around, step| act(&mut around.nodes[i], step));
         for notice in notices {
             match notice {
                 Notice::Rpc { to, body, .. } => {
@@ -91,7 +85,7 @@ impl Lab {
     }
 
     /// One thing that could happen next, chosen at random. False if nothing can.
-    fn step(&mut self) -> bool {
+    fn any_step(&mut self) -> bool {
         let mut choices: Vec<(u8, NodeId, NodeId)> = Vec::new();
         for (&(from, to), queue) in &self.wires {
             if !queue.is_empty() && self.alive.contains(to) {
@@ -141,12 +135,12 @@ impl Lab {
     fn kill(&mut self, node: NodeId) {
         self.alive.remove(node);
         // What it sent last may never have left it.
-        for (_, queue) in self.wires.range_mut((node, NodeId(0))..=(node, NodeId::MAX)) {
+        for (_, queue) in self.around.wires.range_mut((node, NodeId(0))..=(node, NodeId::MAX)) {
             let keeps = self.chance.below(queue.len() as u64 + 1) as usize;
             queue.truncate(keeps);
         }
         for other in self.alive.iter() {
-            self.to_tell[other.0 as usize - 1].push_back(self.alive);
+            self.around.to_tell[other.0 as usize - 1].push_back(self.around.alive);
         }
     }
 
@@ -163,10 +157,10 @@ impl Lab {
     }
 
     /// Runs with proposals and deaths until everything is quiet; says what was wrong.
-    fn run(&mut self, proposals: u32, kills: u32) -> Result<(), String> {
+    fn play(&mut self, proposals: u32, kills: u32) -> Result<(), String> {
         let (mut left, mut to_kill) = (proposals, kills);
         loop {
-            if !self.step() && left == 0 {
+            if !self.any_step() && left == 0 {
                 break;
             }
             if left > 0 && self.chance.below(6) == 0 {
@@ -182,7 +176,7 @@ impl Lab {
                 self.kill(node);
             }
         }
-        while self.step() {}
+        while self.any_step() {}
         self.judge()
     }
 
@@ -227,8 +221,8 @@ impl Lab {
 #[test]
 fn every_member_applies_the_same_in_the_same_order() {
     for seed in 0..200 {
-        let mut lab = Lab::new(4, ClusterProfile::w2k(4), seed);
-        assert_eq!(lab.run(40, 0), Ok(()), "seed {seed}");
+        let mut lab = UpdateLab::new(4, ClusterProfile::w2k(4), seed);
+        assert_eq!(lab.play(40, 0), Ok(()), "seed {seed}");
         assert_eq!(lab.done.iter().map(Vec::len).sum::<usize>(), 40, "seed {seed}");
     }
 }
@@ -237,8 +231,8 @@ fn every_member_applies_the_same_in_the_same_order() {
 fn what_one_survivor_has_all_survivors_have() {
     for seed in 0..3000 {
         let nodes = 2 + (seed % 5) as u8;
-        let mut lab = Lab::new(nodes, ClusterProfile::w2k(4), seed);
-        assert_eq!(lab.run(30, 1 + (seed % 3) as u32), Ok(()), "seed {seed}");
+        let mut lab = UpdateLab::new(nodes, ClusterProfile::w2k(4), seed);
+        assert_eq!(lab.play(30, 1 + (seed % 3) as u32), Ok(()), "seed {seed}");
     }
 }
 
@@ -246,30 +240,31 @@ fn what_one_survivor_has_all_survivors_have() {
 fn without_succession_of_the_locker_histories_part() {
     let mut profile = ClusterProfile::w2k(4);
     profile.planted.no_locker_succession = true;
-    let found = (0..3000).find(|&seed| Lab::new(4, profile.clone(), seed).run(30, 2).is_err());
+    let found =
+        (0..3000).find(|&seed| UpdateLab::new(4, profile.clone(), seed).play(30, 2).is_err());
     assert!(found.is_some_and(|seed| seed < 500), "first found by seed {found:?}");
 }
 
 #[test]
 fn a_log_that_is_full_refuses_the_change_everywhere() {
-    let mut lab = Lab::new(3, ClusterProfile::w2k(4), 1);
+    let mut lab = UpdateLab::new(3, ClusterProfile::w2k(4), 1);
     lab.propose(NodeId(2), 1);
     while lab.logging[0].is_empty() {
-        assert!(lab.step());
+        assert!(lab.any_step());
     }
     let sequence = lab.logging[0].pop_front().expect("a record");
     lab.act(NodeId(1), |gum, step| gum.logged(sequence, Err(ClusterError(5033)), step));
-    while lab.step() {}
+    while lab.any_step() {}
     assert_eq!((lab.refused.as_slice(), lab.applied.concat().len()), ([5033].as_slice(), 0));
 }
 
 #[test]
 fn a_join_fails_if_an_update_came_in_between() {
-    let mut lab = Lab::new(2, ClusterProfile::w2k(4), 1);
+    let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
     lab.propose(NodeId(1), 3);
     let update = Update::NodeUp { node: NodeId(3), after: 0 };
     lab.act(NodeId(1), |gum, step| gum.propose(Asker::Control(99), update, step));
-    while lab.step() {}
+    while lab.any_step() {}
     assert_eq!(lab.refused, [5083]);
 }
 
@@ -279,18 +274,9 @@ fn arbitrary_messages_are_ignored_or_obeyed_but_never_a_panic() {
     for _ in 0..20_000 {
         let mut lab_bytes = vec![chance.below(11) as u8];
         lab_bytes.extend((0..chance.below(40)).map(|_| chance.below(6) as u8));
-        let config = Lab::new(2, ClusterProfile::w2k(4), 1);
+        let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
         let mut gum = GlobalUpdates::new(1);
-        gum.members = config.alive;
-        let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
-        let now = Now { time: SimTime::ZERO, wall: WallTime::NEVER };
-        let mut step = Step {
-            now,
-            config: &config.config,
-            me: NodeId(2),
-            out: &mut out,
-            notices: &mut notices,
-        };
-        gum.rpc(NodeId(1), &lab_bytes, &mut step);
+        gum.members = lab.alive;
+        lab.turn(NodeId(2), |_, step| gum.rpc(NodeId(1), &lab_bytes, step));
     }
 }

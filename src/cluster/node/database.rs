@@ -4,8 +4,7 @@ use super::NodeService;
 use crate::cluster::database::is_about_setup;
 use crate::cluster::step::Step;
 use crate::cluster::{
-    CLUSDB, ClusterOutput, FileOperation, HaltReason, Observation, Part, Place, RegistryAction,
-    Ticket, Update,
+    CLUSDB, FileOperation, HaltReason, Observation, Part, Place, RegistryAction, Ticket, Update,
 };
 
 impl NodeService {
@@ -51,11 +50,8 @@ impl NodeService {
 
     /// `HKLM\Cluster` on this node is another one, and so is its copy on the disk.
     pub(super) fn load_hive(&mut self, step: &mut Step<'_>) {
-        let hive = self.database.save();
-        let range = step.out.write(|bytes| bytes.extend_from_slice(&hive));
         let ticket = Ticket { part: Part::Database, number: 0 };
-        let action = RegistryAction::LoadClusterHive(range);
-        step.out.push(ClusterOutput::Registry { ticket, action });
+        step.registry(ticket, RegistryAction::LoadClusterHive(self.database.save()));
         self.write_database(step);
     }
 
@@ -63,10 +59,7 @@ impl NodeService {
         self.flush = None;
         let hive = self.database.save();
         let ticket = Ticket { part: Part::Database, number: 0 };
-        let how = match step.config.profile.database_atomic {
-            true => FileOperation::Replace,
-            false => FileOperation::Overwrite,
-        };
-        step.write_file(ticket, Place::Own, CLUSDB.into(), &hive, how);
+        let put = FileOperation::put(hive, step.config.profile.database_atomic);
+        step.file(ticket, Place::Own, CLUSDB.into(), put);
     }
 }

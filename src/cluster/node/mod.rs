@@ -34,9 +34,6 @@ use std::sync::Arc;
 /// The UDP port between nodes (cluster network driver).
 pub const PORT: u16 = 3343;
 
-/// The node's own copy of the cluster database, below `%SystemRoot%\Cluster`.
-pub const CLUSDB: &str = "CLUSDB";
-
 /// Notices one input may cause. Far above what any does; parts that answer each other for ever are a fault
 /// of the program.
 const NOTICES_MAX: u32 = 1 << 20;
@@ -286,10 +283,7 @@ impl NodeService {
             }
             ClusterInput::Scsi { ticket, result } => match ticket.part {
                 Part::Disks => self.disks.scsi(ticket, result, step),
-                Part::Quorum => {
-                    let disks = &mut self.disks;
-                    self.quorum.scsi(ticket, result, disks, step);
-                }
+                Part::Quorum => self.quorum.scsi(ticket, result, &mut self.disks, step),
                 _ => {}
             },
             ClusterInput::File { ticket, result } => {
@@ -478,10 +472,7 @@ impl NodeService {
                 self.disks.take(disk, skip_chkdsk, conditional_mount, step);
             }
             Notice::GiveDisk { disk, orderly } => self.give_disk(disk, orderly, step),
-            Notice::AllOffline => {
-                let database = &self.database;
-                self.quorum.close(database, step);
-            }
+            Notice::AllOffline => self.quorum.close(&self.database, step),
             Notice::GroupMoved { group, to } => self.group_moved(group, to, step),
             Notice::DeleteResource { asker, resource } => {
                 self.delete_resource(asker, resource, step);

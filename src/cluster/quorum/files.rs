@@ -4,10 +4,9 @@
 //! other asks the owner by a message, and asks again when the quorum has gone to another node. (How the
 //! product reaches the files from another node was not published.) Operations can be repeated without harm.
 
-use super::volume::{Outcome, Work};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::{NodeId, Ticket};
+use crate::cluster::{FileOperation, FileResult, NodeId, Ticket};
 use crate::wire::cluster::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::BTreeMap;
 
@@ -57,7 +56,7 @@ pub(super) enum For {
 pub(super) struct Task {
     pub purpose: For,
     pub path: String,
-    pub work: Work,
+    pub work: FileOperation,
 }
 
 impl Files {
@@ -155,13 +154,15 @@ impl Files {
 
     /// An operation has ended here. Something that failed on a volume that is about to go is asked again of
     /// the next owner, if `again`.
-    pub fn ended(&mut self, purpose: For, outcome: Outcome, again: bool, step: &mut Step<'_>) {
+    pub fn ended(&mut self, purpose: For, outcome: FileResult, again: bool, step: &mut Step<'_>) {
         let result = match outcome {
-            Outcome::Done => QuorumFileResult::Done,
-            Outcome::Content(None) => QuorumFileResult::Missing,
-            Outcome::Content(Some(bytes)) => QuorumFileResult::Content(bytes),
-            Outcome::Full => QuorumFileResult::Full,
-            Outcome::Failed | Outcome::Names(_) => QuorumFileResult::Failed,
+            FileResult::Done => QuorumFileResult::Done,
+            FileResult::Content(None) => QuorumFileResult::Missing,
+            FileResult::Content(Some(bytes)) => QuorumFileResult::Content(bytes),
+            FileResult::Full => QuorumFileResult::Full,
+            FileResult::Failed | FileResult::Locked | FileResult::Names(_) => {
+                QuorumFileResult::Failed
+            }
         };
         match purpose {
             For::Me(number) if again && result == QuorumFileResult::Failed => {
@@ -203,13 +204,13 @@ impl Files {
 
 /// What is to be done with the file. Whatever the request says, the bytes replace the file as a whole unless
 /// it asks for less.
-fn work(operation: &QuorumFileOperation) -> Work {
+fn work(operation: &QuorumFileOperation) -> FileOperation {
     match operation {
-        QuorumFileOperation::Read => Work::Read,
-        QuorumFileOperation::Replace(bytes) => Work::Put { bytes: bytes.clone(), atomic: true },
-        QuorumFileOperation::Overwrite(bytes) => Work::Put { bytes: bytes.clone(), atomic: false },
-        QuorumFileOperation::Delete => Work::Delete,
-        QuorumFileOperation::DeleteTree => Work::DeleteTree,
+        QuorumFileOperation::Read => FileOperation::Read,
+        QuorumFileOperation::Replace(bytes) => FileOperation::Replace(bytes.clone()),
+        QuorumFileOperation::Overwrite(bytes) => FileOperation::Overwrite(bytes.clone()),
+        QuorumFileOperation::Delete => FileOperation::Delete,
+        QuorumFileOperation::DeleteTree => FileOperation::DeleteTree,
     }
 }
 

@@ -10,10 +10,12 @@
 
 use super::Purpose;
 use super::log::{self, Checkpoint, Record};
-use super::volume::{Outcome, Volume, Work};
+use super::volume::Volume;
 use crate::base::SimTime;
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::{ClusterError, ClusterEvent, Database, DiskId, HaltReason};
+use crate::cluster::{
+    ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason,
+};
 use crate::wire::cluster::errors;
 use std::collections::VecDeque;
 
@@ -60,6 +62,13 @@ pub(super) struct Journal {
     pub epoch: u64,
     /// The registry does not answer (to be injected: Q238173).
     pub registry_fails: bool,
+}
+
+/// What the journal writes to, and what it writes. A volume that is gone ends the journal: see `forget`.
+pub(super) struct Writing<'a, 's> {
+    pub volume: &'a mut Volume<Purpose>,
+    pub database: &'a Database,
+    pub step: &'a mut Step<'s>,
 }
 
 /// Why a checkpoint is made.
@@ -271,74 +280,48 @@ impl Journal {
     }
 
     /// Does the next jobs, as far as they need not wait for the disk.
-    pub fn work(
-        &mut self,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
-    ) -> Option<Told> {
-        self.forget_saved(database);
+    pub fn work(&mut self, on: &mut Writing<'_, '_>) -> Option<Told> {
+        self.forget_saved(on.database);
         let mut told = None;
         while self.is_open && self.doing.is_none() {
             let Some(job) = self.jobs.pop_front() else { break };
-            let now = self.do_job(job, volume, database, step);
+            let now = self.do_job(job, on);
             told = told.or(now);
         }
         told
     }
 
-    fn do_job(
-        &mut self,
-        job: Job,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
-    ) -> Option<Told> {
+    fn do_job(&mut self, job: Job, on: &mut Writing<'_, '_>) -> Option<Told> {
         match job {
-            Job::Change { sequence, body } => {
-                self.do_change(sequence, body, volume, database, step)
-            }
-            Job::Checkpoint(why) => return self.save(why, None, volume, database, step),
+            Job::Change { sequence, body } => self.do_change(sequence, body, on),
+            Job::Checkpoint(why) => return self.save(why, None, on),
             Job::Off if self.wanted || !self.logging => {}
-            Job::Off => self.append(Appended::Off, database.sequence, &Record::Off, volume, step),
-            Job::Owner => {
-                let record = Record::Owner(step.me);
-                self.append(Appended::Owner, database.sequence, &record, volume, step);
-            }
-            Job::Regroup => {
-                let record = Record::Regroup;
-                self.append(Appended::Regroup, database.sequence, &record, volume, step);
-            }
-            Job::Close | Job::Release { .. } => return self.do_close(job, volume, database, step),
+            Job::Off => self.append(Appended::Off, &Record::Off, on),
+            Job::Owner => self.append(Appended::Owner, &Record::Owner(on.step.me), on),
+            Job::Regroup => self.append(Appended::Regroup, &Record::Regroup, on),
+            Job::Close | Job::Release { .. } => return self.do_close(job, on),
         }
         None
     }
 
-    fn do_change(
-        &mut self,
-        sequence: u64,
-        body: Vec<u8>,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
-    ) {
-        let max = self.max(step);
+    fn do_change(&mut self, sequence: u64, body: Vec<u8>, on: &mut Writing<'_, '_>) {
+        let max = self.max(on.step);
         let length = log::CHANGE_HEADER + body.len();
         if !self.wanted && !self.logging {
-            self.pass(sequence, body, database);
-            step.notice(Notice::Logged { sequence, result: Ok(()) });
+            self.pass(sequence, body, on.database);
+            on.step.notice(Notice::Logged { sequence, result: Ok(()) });
         } else if length > max {
-            step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
+            on.step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
         } else if !self.logging || self.is_spoilt {
-            self.save(Why::NodeDown, Some((sequence, body)), volume, database, step);
+            self.save(Why::NodeDown, Some((sequence, body)), on);
         } else if self.length + length > max {
-            self.save(Why::LogFull, Some((sequence, body)), volume, database, step);
+            self.save(Why::LogFull, Some((sequence, body)), on);
         } else {
             let mut bytes = Vec::new();
             self.put_change(sequence, self.count + 1, &body, &mut bytes);
             let record = Appended::Change { sequence, body };
             self.doing = Some(Doing::Append { record, length: bytes.len() });
-            self.begin(LOG, &Work::Append(bytes), volume, step);
+            on.volume.begin(Purpose::Journal, LOG, FileOperation::Append(bytes), on.step);
         }
     }
 
@@ -347,18 +330,11 @@ impl Journal {
         log::put(self.epoch, sequence, &record, out);
     }
 
-    fn append(
-        &mut self,
-        appended: Appended,
-        sequence: u64,
-        record: &Record,
-        volume: &mut Volume<Purpose>,
-        step: &mut Step<'_>,
-    ) {
+    fn append(&mut self, appended: Appended, record: &Record, on: &mut Writing<'_, '_>) {
         let mut bytes = Vec::new();
-        log::put(self.epoch, sequence, record, &mut bytes);
+        log::put(self.epoch, on.database.sequence, record, &mut bytes);
         self.doing = Some(Doing::Append { record: appended, length: bytes.len() });
-        self.begin(LOG, &Work::Append(bytes), volume, step);
+        on.volume.begin(Purpose::Journal, LOG, FileOperation::Append(bytes), on.step);
     }
 
     /// Begins a checkpoint: the hive into a new file.
@@ -366,87 +342,68 @@ impl Journal {
         &mut self,
         why: Why,
         then: Option<(u64, Vec<u8>)>,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
+        on: &mut Writing<'_, '_>,
     ) -> Option<Told> {
-        let profile = &step.config.profile;
-        let mut bytes = database.save();
+        let profile = &on.step.config.profile;
+        let mut bytes = on.database.save();
         let checksum = profile.checkpoint_checksum.then(|| crc32fast::hash(&bytes));
         if self.registry_fails {
             if why == Why::Shutdown && profile.shutdown_checkpoint_unchecked {
                 bytes.truncate(bytes.len() / 2);
             } else {
-                step.log(ClusterEvent::CheckpointNotObtained);
-                self.refuse(then, errors::NOT_ENOUGH_SPACE, step);
+                on.step.log(ClusterEvent::CheckpointNotObtained);
+                self.refuse(then, errors::NOT_ENOUGH_SPACE, on.step);
                 return (why == Why::Form).then_some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
             }
         }
         let number = self.number.wrapping_add(1);
         let checkpoint = Checkpoint { number, logging: self.wanted, checksum };
         self.doing =
-            Some(Doing::Save(Saving { why, sequence: database.sequence, checkpoint, then }));
-        let work = Work::Put { bytes, atomic: profile.quorum_files_atomic };
-        self.begin(&log::checkpoint_name(number), &work, volume, step);
+            Some(Doing::Save(Saving { why, sequence: on.database.sequence, checkpoint, then }));
+        let work = FileOperation::put(bytes, profile.quorum_files_atomic);
+        on.volume.begin(Purpose::Journal, &log::checkpoint_name(number), work, on.step);
         None
     }
 
-    fn begin(
-        &mut self,
-        path: &str,
-        work: &Work,
-        volume: &mut Volume<Purpose>,
-        step: &mut Step<'_>,
-    ) {
-        // A volume that is gone ends the journal: see `forget`.
-        volume.begin(Purpose::Journal, path, work, step);
-    }
-
     /// What was being done with the files has ended.
-    pub fn ended(
-        &mut self,
-        outcome: &Outcome,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
-    ) -> Option<Told> {
-        self.forget_saved(database);
+    pub fn ended(&mut self, outcome: &FileResult, on: &mut Writing<'_, '_>) -> Option<Told> {
+        self.forget_saved(on.database);
         match (self.doing.take()?, outcome) {
-            (Doing::Append { record, length }, Outcome::Done) => {
+            (Doing::Append { record, length }, FileResult::Done) => {
                 self.length += length;
-                self.appended(record, step);
+                self.appended(record, on.step);
                 None
             }
-            (Doing::Append { record, .. }, Outcome::Full) => {
+            (Doing::Append { record, .. }, FileResult::Full) => {
                 // A new log may be smaller.
                 self.is_spoilt = true;
                 match record {
                     Appended::Change { sequence, body } => {
-                        self.save(Why::LogFull, Some((sequence, body)), volume, database, step)
+                        self.save(Why::LogFull, Some((sequence, body)), on)
                     }
                     Appended::Off | Appended::Owner | Appended::Regroup => {
-                        self.save(Why::LogFull, None, volume, database, step)
+                        self.save(Why::LogFull, None, on)
                     }
                 }
             }
-            (Doing::Save(saving), Outcome::Done) => {
-                self.reset(saving, volume, step);
+            (Doing::Save(saving), FileResult::Done) => {
+                self.reset(saving, on);
                 None
             }
-            (Doing::Reset { saving, length }, Outcome::Done) => {
-                self.checkpoint_made(saving, length, volume, step)
+            (Doing::Reset { saving, length }, FileResult::Done) => {
+                self.checkpoint_made(saving, length, on)
             }
-            (Doing::Save(saving) | Doing::Reset { saving, .. }, Outcome::Full) => {
-                step.log(ClusterEvent::QuorumNearlyFull);
-                step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
-                step.log(ClusterEvent::CheckpointNotObtained);
+            (Doing::Save(saving) | Doing::Reset { saving, .. }, FileResult::Full) => {
+                on.step.log(ClusterEvent::QuorumNearlyFull);
+                on.step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
+                on.step.log(ClusterEvent::CheckpointNotObtained);
                 self.old.push(saving.checkpoint.number);
-                self.delete_old(volume, step);
+                self.delete_old(on);
                 let is_form = saving.why == Why::Form;
-                self.refuse(saving.then, errors::NOT_ENOUGH_SPACE, step);
+                self.refuse(saving.then, errors::NOT_ENOUGH_SPACE, on.step);
                 is_form.then_some(Told::Formed(Err(errors::DISK_FULL)))
             }
-            (doing, _) => self.failed(doing, step),
+            (doing, _) => self.failed(doing, on.step),
         }
     }
 
@@ -485,9 +442,9 @@ impl Journal {
     }
 
     /// The new checkpoint is on the disk: a log that begins with it takes the place of the old one.
-    fn reset(&mut self, mut saving: Saving, volume: &mut Volume<Purpose>, step: &mut Step<'_>) {
-        let profile = &step.config.profile;
-        let max = self.max(step);
+    fn reset(&mut self, mut saving: Saving, on: &mut Writing<'_, '_>) {
+        let profile = &on.step.config.profile;
+        let max = self.max(on.step);
         let mut bytes = log::header();
         let first = Record::Checkpoint(saving.checkpoint);
         log::put(self.epoch, saving.sequence, &first, &mut bytes);
@@ -500,23 +457,22 @@ impl Journal {
         if let Some((sequence, body)) = &saving.then {
             let drops = saving.why == Why::LogFull && profile.full_log_drops_change;
             if bytes.len() + log::CHANGE_HEADER + body.len() > max {
-                self.refuse(saving.then.take(), errors::LOG_EXCEEDS_MAX, step);
+                self.refuse(saving.then.take(), errors::LOG_EXCEEDS_MAX, on.step);
             } else if !drops {
                 self.put_change(*sequence, self.count + 1, body, &mut bytes);
             }
         }
         let length = bytes.len();
-        let work = Work::Put { bytes, atomic: profile.quorum_files_atomic };
+        let work = FileOperation::put(bytes, profile.quorum_files_atomic);
         self.doing = Some(Doing::Reset { saving, length });
-        self.begin(LOG, &work, volume, step);
+        on.volume.begin(Purpose::Journal, LOG, work, on.step);
     }
 
     fn checkpoint_made(
         &mut self,
         saving: Saving,
         length: usize,
-        volume: &mut Volume<Purpose>,
-        step: &mut Step<'_>,
+        on: &mut Writing<'_, '_>,
     ) -> Option<Told> {
         if self.number != 0 {
             self.old.push(self.number);
@@ -524,17 +480,17 @@ impl Journal {
         self.number = saving.checkpoint.number;
         (self.length, self.logging) = (length, saving.checkpoint.logging);
         self.is_spoilt = false;
-        self.delete_old(volume, step);
+        self.delete_old(on);
         if let Some((sequence, body)) = saving.then {
-            self.appended(Appended::Change { sequence, body }, step);
+            self.appended(Appended::Change { sequence, body }, on.step);
         }
         (saving.why == Why::Form).then_some(Told::Formed(Ok(())))
     }
 
-    fn delete_old(&mut self, volume: &mut Volume<Purpose>, step: &mut Step<'_>) {
+    fn delete_old(&mut self, on: &mut Writing<'_, '_>) {
         for number in std::mem::take(&mut self.old) {
             let name = log::checkpoint_name(number);
-            volume.begin(Purpose::Nothing, &name, &Work::Delete, step);
+            on.volume.begin(Purpose::Nothing, &name, FileOperation::Delete, on.step);
         }
     }
 
@@ -545,21 +501,15 @@ impl Journal {
     }
 
     /// Closes the log, after a last checkpoint if the version makes one and nobody else will.
-    fn do_close(
-        &mut self,
-        job: Job,
-        volume: &mut Volume<Purpose>,
-        database: &Database,
-        step: &mut Step<'_>,
-    ) -> Option<Told> {
+    fn do_close(&mut self, job: Job, on: &mut Writing<'_, '_>) -> Option<Told> {
         let last = matches!(job, Job::Close | Job::Release { last: true, .. });
-        if last && step.config.profile.checkpoint_at_shutdown && !self.is_closing {
+        if last && on.step.config.profile.checkpoint_at_shutdown && !self.is_closing {
             self.is_closing = true;
             self.jobs.push_front(job);
-            return self.save(Why::Shutdown, None, volume, database, step);
+            return self.save(Why::Shutdown, None, on);
         }
         self.is_open = false;
-        self.forget_job(job, step);
+        self.forget_job(job, on.step);
         None
     }
 }

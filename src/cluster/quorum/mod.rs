@@ -28,15 +28,15 @@ use super::disks::{DiskDriver, quorum_mount};
 use super::step::{Notice, Step};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::{
-    Database, DbChange, DiskId, FileResult, NetworkId, NetworkRole, NodeId, NodeSet, Place,
-    QuorumKind, ScsiResult, StartSwitches, Ticket,
+    Database, DbChange, DiskId, FileOperation, FileResult, NetworkId, NetworkRole, NodeId, NodeSet,
+    Place, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
 use crate::wire::cluster::{QuorumFileOperation, Wire, errors};
 use arbitration::{Arbitration, Manner};
 use files::{Files, For};
-use journal::Journal;
+use journal::{Journal, Writing};
 use opening::{Opening, Stage};
-use volume::{Outcome, TICKETS_MAX, Volume, Work};
+use volume::{TICKETS_MAX, Volume};
 use votes::Votes;
 
 /// The quorum as one node deals with it.
@@ -415,7 +415,7 @@ impl Quorum {
     pub fn file(
         &mut self,
         ticket: Ticket,
-        result: FileResult<'_>,
+        result: FileResult,
         database: &Database,
         step: &mut Step<'_>,
     ) {
@@ -426,7 +426,7 @@ impl Quorum {
             self.votes.doubt(step);
         }
         for (purpose, outcome) in self.volume.ended(ticket, result, step) {
-            if outcome == Outcome::Failed && self.in_cluster {
+            if outcome == FileResult::Failed && self.in_cluster {
                 self.votes.failed(self.members, step);
             }
             self.file_done(purpose, outcome, database, step);
@@ -436,7 +436,7 @@ impl Quorum {
     fn file_done(
         &mut self,
         purpose: Purpose,
-        outcome: Outcome,
+        outcome: FileResult,
         database: &Database,
         step: &mut Step<'_>,
     ) {
@@ -448,7 +448,9 @@ impl Quorum {
                 self.serve(step);
             }
             Purpose::Journal => {
-                let told = self.journal.ended(&outcome, &mut self.volume, database, step);
+                let told = self
+                    .journal
+                    .ended(&outcome, &mut Writing { volume: &mut self.volume, database, step });
                 self.formed(told, step);
                 self.work(database, step);
             }
@@ -509,7 +511,7 @@ impl Quorum {
         }
         if let Some(opening) = &mut self.opening {
             opening.stage = Stage::Listing;
-            self.volume.begin(Purpose::Opening, r"MSCS\", &Work::List, step);
+            self.volume.begin(Purpose::Opening, r"MSCS\", FileOperation::List, step);
         }
     }
 
@@ -517,7 +519,7 @@ impl Quorum {
     fn close_volume(&mut self, step: &mut Step<'_>) {
         for purpose in self.volume.close() {
             if let Purpose::File(whom) = purpose {
-                self.files.ended(whom, Outcome::Failed, true, step);
+                self.files.ended(whom, FileResult::Failed, true, step);
             }
         }
         if self.owner == Some(step.me) {
@@ -535,7 +537,7 @@ impl Quorum {
         if matches!(&self.opening, Some(Opening { stage: Stage::Writing { .. }, .. })) {
             return;
         }
-        let told = self.journal.work(&mut self.volume, database, step);
+        let told = self.journal.work(&mut Writing { volume: &mut self.volume, database, step });
         self.formed(told, step);
         if self.is_leaving && !self.journal.is_open() {
             self.close_volume(step);
@@ -550,7 +552,7 @@ impl Quorum {
         }
         for task in self.files.send(is_here, self.owner, step) {
             let purpose = Purpose::File(task.purpose);
-            self.volume.begin(purpose, &task.path, &task.work, step);
+            self.volume.begin(purpose, &task.path, task.work, step);
         }
     }
 }

@@ -5,13 +5,12 @@
 //! made while every node was up are on the quorum only from the next checkpoint on. What happens to a log or
 //! checkpoint that is missing or damaged differs most between versions: see [`BadLog`].
 
-use super::journal::{LOG, TOMBSTONE, Told, Why};
+use super::journal::{LOG, TOMBSTONE, Told, Why, Writing};
 use super::log::{self, Checkpoint, Log, LogError, Replay};
-use super::volume::{Outcome, Work};
 use super::{Purpose, Quorum};
 use crate::cluster::step::{Notice, Step};
 use crate::cluster::{
-    BadLog, ClusterError, ClusterEvent, ClusterProfile, Database, FileOperation, HaltReason,
+    BadLog, CLUSDB, ClusterError, ClusterEvent, Database, FileOperation, FileResult, HaltReason,
     Observation, Part, Place, StartSwitches, Ticket, Update,
 };
 use crate::registry::Checks;
@@ -115,16 +114,16 @@ impl Opening {
         found: Found,
         own_sequence: u64,
         switches: StartSwitches,
-        profile: &ClusterProfile,
-        events: &mut Vec<ClusterEvent>,
+        step: &mut Step<'_>,
     ) -> Verdict {
+        let profile = &step.config.profile;
         let tombstone = self.names.iter().any(|n| n.eq_ignore_ascii_case(TOMBSTONE));
         let log = match found {
             Found::Empty if profile.empty_quorum_is_new => return Verdict::Own,
             // A tombstone says that the quorum is another one: the log is not missing, it is no longer valid.
             Found::Missing if tombstone => return Verdict::Own,
-            Found::Empty | Found::Missing => return bad_log(true, switches, profile, events),
-            Found::Damaged(_) => return bad_log(false, switches, profile, events),
+            Found::Empty | Found::Missing => return bad_log(true, switches, step),
+            Found::Damaged(_) => return bad_log(false, switches, step),
             Found::Good(log) => log,
         };
         let replay = log::replay(log, profile.planted.keeps_earlier_record);
@@ -147,25 +146,22 @@ impl Opening {
 }
 
 /// A log that is missing or damaged.
-fn bad_log(
-    is_missing: bool,
-    switches: StartSwitches,
-    profile: &ClusterProfile,
-    events: &mut Vec<ClusterEvent>,
-) -> Verdict {
+fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Step<'_>) -> Verdict {
+    let profile = &step.config.profile;
     match profile.bad_log {
         BadLog::Rebuild => {
             if !is_missing {
-                events.push(ClusterEvent::LogCorrupt);
+                step.log(ClusterEvent::LogCorrupt);
             }
             Verdict::Own
         }
         BadLog::Refuse if switches.reset_quorum_log => {
-            events.push(ClusterEvent::LogCorrupt);
+            step.log(ClusterEvent::LogCorrupt);
             Verdict::Own
         }
         BadLog::Refuse => {
-            events.extend([ClusterEvent::LogCorrupt, ClusterEvent::LogFatal]);
+            step.log(ClusterEvent::LogCorrupt);
+            step.log(ClusterEvent::LogFatal);
             Verdict::Refuse(errors::TERMINATED)
         }
     }
@@ -190,9 +186,9 @@ pub(super) fn load(
     replay: &Replay,
     named: Option<Checkpoint>,
     switches: StartSwitches,
-    profile: &ClusterProfile,
-    (events, seen): (&mut Vec<ClusterEvent>, &mut Vec<Observation>),
+    step: &mut Step<'_>,
 ) -> Replayed {
+    let profile = &step.config.profile;
     let sum = named.and_then(|checkpoint| checkpoint.checksum);
     let is_checked = profile.checkpoint_checksum;
     let sound = |bytes: &&[u8]| !is_checked || sum.is_none_or(|s| s == crc32fast::hash(bytes));
@@ -201,7 +197,7 @@ pub(super) fn load(
     let mut database = match loaded {
         Some(Ok(database)) => database,
         None | Some(Err(_)) if is_checked => {
-            events.push(if bytes.is_none() {
+            step.log(if bytes.is_none() {
                 ClusterEvent::CheckpointRecordMissing
             } else {
                 ClusterEvent::CheckpointNotObtained
@@ -210,7 +206,7 @@ pub(super) fn load(
                 BadLog::Rebuild => Replayed::Own,
                 BadLog::Refuse if switches.reset_quorum_log => Replayed::Own,
                 BadLog::Refuse => {
-                    events.push(ClusterEvent::LogFatal);
+                    step.log(ClusterEvent::LogFatal);
                     Replayed::Refuse(errors::TERMINATED)
                 }
             };
@@ -222,7 +218,7 @@ pub(super) fn load(
     if let Some((sequence, _)) = replay.checkpoint.filter(|_| is_checked) {
         database.sequence = sequence;
     }
-    seen.push(Observation::ReplayBegan { sequence: database.sequence });
+    step.observe(Observation::ReplayBegan { sequence: database.sequence });
     for (sequence, body) in &replay.changes {
         if *sequence <= database.sequence {
             continue;
@@ -231,7 +227,7 @@ pub(super) fn load(
         if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
-            seen.push(Observation::Replayed { sequence: *sequence, digest });
+            step.observe(Observation::Replayed { sequence: *sequence, digest });
         }
         database.sequence = *sequence;
     }
@@ -242,19 +238,19 @@ pub(super) fn load(
 impl Quorum {
     pub(super) fn opened_more(
         &mut self,
-        outcome: Outcome,
+        outcome: FileResult,
         database: &Database,
         step: &mut Step<'_>,
     ) {
         let Some(mut opening) = self.opening.take() else { return };
         match (std::mem::replace(&mut opening.stage, Stage::Mounting), outcome) {
-            (Stage::Listing, Outcome::Names(names)) => {
+            (Stage::Listing, FileResult::Names(names)) => {
                 opening.names = names;
                 opening.stage = Stage::ReadingLog;
                 self.opening = Some(opening);
-                self.volume.begin(Purpose::Opening, LOG, &Work::Read, step);
+                self.volume.begin(Purpose::Opening, LOG, FileOperation::Read, step);
             }
-            (Stage::ReadingLog, Outcome::Content(bytes)) => {
+            (Stage::ReadingLog, FileResult::Content(bytes)) => {
                 let found = opening.found(bytes.as_deref());
                 if opening.forms {
                     self.judge(opening, found, database, step);
@@ -262,20 +258,15 @@ impl Quorum {
                     self.take_over(&opening, found, database, step);
                 }
             }
-            (Stage::ReadingCheckpoint { replay, named }, Outcome::Content(bytes)) => {
-                let profile = &step.config.profile;
-                let (mut events, mut seen) = (Vec::new(), Vec::new());
+            (Stage::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
                 let bytes = bytes.as_deref();
-                let told = (&mut events, &mut seen);
-                let loaded = load(bytes, &replay, named, self.switches, profile, told);
-                events.into_iter().for_each(|event| step.log(event));
-                seen.into_iter().for_each(|seen| step.observe(seen));
+                let loaded = load(bytes, &replay, named, self.switches, step);
                 self.loaded(opening, bytes, loaded, database, step);
             }
-            (Stage::NewLog { database: own }, Outcome::Done) => {
+            (Stage::NewLog { database: own }, FileResult::Done) => {
                 self.write_first(opening, own, step);
             }
-            (Stage::NewLog { .. }, Outcome::Full) => self.cannot_form_full(step),
+            (Stage::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
             _ => {
                 step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 if opening.forms {
@@ -294,7 +285,6 @@ impl Quorum {
         database: &Database,
         step: &mut Step<'_>,
     ) {
-        let mut events = Vec::new();
         let is_empty = found == Found::Empty;
         // The cluster that begins here comes after every one that has written there.
         if let Found::Good(log) = &found {
@@ -303,8 +293,7 @@ impl Quorum {
         }
         self.journal.epoch += 1;
         let profile = &step.config.profile;
-        let verdict = opening.judge(found, database.sequence, self.switches, profile, &mut events);
-        events.into_iter().for_each(|event| step.log(event));
+        let verdict = opening.judge(found, database.sequence, self.switches, step);
         match verdict {
             Verdict::Refuse(error) => step.notice(Notice::CannotForm { error }),
             Verdict::Own if is_empty => {
@@ -314,15 +303,15 @@ impl Quorum {
                 log::put(self.journal.epoch, database.sequence, &log::Record::New, &mut bytes);
                 opening.stage = Stage::NewLog { database: Box::new(database.clone()) };
                 self.opening = Some(opening);
-                let work = Work::Put { bytes, atomic: profile.quorum_files_atomic };
-                self.volume.begin(Purpose::Opening, LOG, &work, step);
+                let work = FileOperation::put(bytes, profile.quorum_files_atomic);
+                self.volume.begin(Purpose::Opening, LOG, work, step);
             }
             Verdict::Own => self.write_first(opening, Box::new(database.clone()), step),
             Verdict::Load { replay, number, named } => {
                 opening.stage = Stage::ReadingCheckpoint { replay, named };
                 self.opening = Some(opening);
                 let path = log::checkpoint_name(number);
-                self.volume.begin(Purpose::Opening, &path, &Work::Read, step);
+                self.volume.begin(Purpose::Opening, &path, FileOperation::Read, step);
             }
         }
     }
@@ -344,8 +333,8 @@ impl Quorum {
             Replayed::Refuse(error) => step.notice(Notice::CannotForm { error }),
             Replayed::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
-                let replace = FileOperation::Replace;
-                step.write_file(ticket, Place::Own, "CLUSDB".into(), bytes.unwrap_or(&[]), replace);
+                let replace = FileOperation::Replace(bytes.unwrap_or_default().to_vec());
+                step.file(ticket, Place::Own, CLUSDB.into(), replace);
                 step.log(ClusterEvent::DatabaseNotOpened);
                 step.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
                 step.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
@@ -358,7 +347,8 @@ impl Quorum {
         let number = opening.newest().unwrap_or(0);
         self.journal.open(number, 0, false, opening.others(number), step);
         self.journal.checkpoint_first(Why::Form);
-        let told = self.journal.work(&mut self.volume, &database, step);
+        let told =
+            self.journal.work(&mut Writing { volume: &mut self.volume, database: &database, step });
         opening.stage = Stage::Writing { database };
         self.opening = Some(opening);
         self.formed(told, step);
@@ -451,7 +441,7 @@ impl Quorum {
         let file = |(resource, number, _)| database.checkpoint_file(resource, number);
         let listed: Vec<String> = all.map(file).collect();
         for name in files.filter(|name| !listed.iter().any(|it| it.eq_ignore_ascii_case(name))) {
-            self.volume.begin(Purpose::Nothing, name, &Work::Delete, step);
+            self.volume.begin(Purpose::Nothing, name, FileOperation::Delete, step);
         }
     }
 }

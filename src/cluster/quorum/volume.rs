@@ -47,32 +47,7 @@ struct Replicas<P> {
     /// The log as it was last read or written: a replica is written as a whole.
     log: Vec<u8>,
     /// What waits for the epoch.
-    waiting: Vec<(P, String, Work)>,
-}
-
-/// What is done with a file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Work {
-    Read,
-    /// Put bytes in its place: all or nothing if `atomic`.
-    Put {
-        bytes: Vec<u8>,
-        atomic: bool,
-    },
-    Append(Vec<u8>),
-    Delete,
-    DeleteTree,
-    List,
-}
-
-/// How it ended.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Outcome {
-    Done,
-    Content(Option<Vec<u8>>),
-    Names(Vec<String>),
-    Full,
-    Failed,
+    waiting: Vec<(P, String, FileOperation)>,
 }
 
 #[derive(Debug)]
@@ -126,7 +101,7 @@ impl<P> Volume<P> {
         self.places = nodes.iter().map(Place::Replica).collect();
         let (log, waiting) = (Vec::new(), Vec::new());
         self.replicas = Some(Replicas { epoch: None, version: 0, log, waiting });
-        self.send(Purpose::ReadEpoch, EPOCH, &Work::Read, step);
+        self.send(Purpose::ReadEpoch, EPOCH, FileOperation::Read, step);
     }
 
     /// The files cannot be reached any more; what was being done with them ends in nothing. Returns what
@@ -145,26 +120,23 @@ impl<P> Volume<P> {
     }
 
     /// Begins something. Nothing comes of it if the volume is not open.
-    pub fn begin(&mut self, purpose: P, path: &str, work: &Work, step: &mut Step<'_>) {
+    pub fn begin(&mut self, purpose: P, path: &str, work: FileOperation, step: &mut Step<'_>) {
         match &mut self.replicas {
             Some(replicas) if replicas.epoch.is_none() => {
-                replicas.waiting.push((purpose, path.to_owned(), work.clone()));
+                replicas.waiting.push((purpose, path.to_owned(), work));
             }
             _ if self.places.is_empty() => {}
             _ => self.send(Purpose::Of(purpose), path, work, step),
         }
     }
 
-    fn send(&mut self, purpose: Purpose<P>, path: &str, work: &Work, step: &mut Step<'_>) {
+    fn send(&mut self, purpose: Purpose<P>, path: &str, work: FileOperation, step: &mut Step<'_>) {
         let is_log = path.eq_ignore_ascii_case(LOG);
-        let replica = self.replicas.as_mut().and_then(|replicas| replicas.write(is_log, work));
-        let work = match &replica {
-            Some(bytes) => &Work::Put { bytes: bytes.clone(), atomic: true },
-            None => work,
-        };
+        let replica = self.replicas.as_mut().and_then(|replicas| replicas.write(is_log, &work));
+        let work = replica.map_or(work, FileOperation::Replace);
         let answer = match work {
-            Work::Read => Found::Content(None),
-            Work::List => Found::Names(BTreeSet::new()),
+            FileOperation::Read => Found::Content(None),
+            FileOperation::List => Found::Names(BTreeSet::new()),
             _ => Found::Done,
         };
         let places = self.places.clone();
@@ -175,7 +147,8 @@ impl<P> Volume<P> {
         for place in places {
             self.count = self.count.wrapping_add(1) & TICKETS_MAX;
             self.tickets.insert(self.count, number);
-            request(Ticket { part: Part::Quorum, number: self.count }, place, path, work, step);
+            let ticket = Ticket { part: Part::Quorum, number: self.count };
+            step.file(ticket, place, path.to_owned(), work.clone());
         }
     }
 
@@ -183,9 +156,9 @@ impl<P> Volume<P> {
     pub fn ended(
         &mut self,
         ticket: Ticket,
-        result: FileResult<'_>,
+        result: FileResult,
         step: &mut Step<'_>,
-    ) -> Vec<(P, Outcome)> {
+    ) -> Vec<(P, FileResult)> {
         let Some(number) = self.tickets.remove(&ticket.number) else { return Vec::new() };
         let is_set = self.replicas.is_some();
         let Some(operation) = self.operations.get_mut(&number) else { return Vec::new() };
@@ -196,17 +169,17 @@ impl<P> Volume<P> {
         let Some(operation) = self.operations.remove(&number) else { return Vec::new() };
         let outcome = if operation.good >= operation.need {
             match operation.answer {
-                Found::Done => Outcome::Done,
-                Found::Content(newest) => Outcome::Content(newest.map(|(.., bytes)| bytes)),
-                Found::Names(names) => Outcome::Names(names.into_iter().collect()),
+                Found::Done => FileResult::Done,
+                Found::Content(newest) => FileResult::Content(newest.map(|(.., bytes)| bytes)),
+                Found::Names(names) => FileResult::Names(names.into_iter().collect()),
             }
         } else if operation.full {
-            Outcome::Full
+            FileResult::Full
         } else {
-            Outcome::Failed
+            FileResult::Failed
         };
         if let (Some(replicas), true) = (&mut self.replicas, operation.is_log)
-            && let Outcome::Content(Some(bytes)) = &outcome
+            && let FileResult::Content(Some(bytes)) = &outcome
         {
             replicas.log.clone_from(bytes);
         }
@@ -220,22 +193,22 @@ impl<P> Volume<P> {
     fn epoch_ended(
         &mut self,
         purpose: &Purpose<P>,
-        outcome: Outcome,
+        outcome: FileResult,
         step: &mut Step<'_>,
-    ) -> Vec<(P, Outcome)> {
+    ) -> Vec<(P, FileResult)> {
         let Some(replicas) = &mut self.replicas else { return Vec::new() };
         match (purpose, outcome) {
-            (Purpose::ReadEpoch, Outcome::Content(bytes)) => {
+            (Purpose::ReadEpoch, FileResult::Content(bytes)) => {
                 let known = bytes.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
                 let epoch = known.unwrap_or(0).saturating_add(1);
-                let work = Work::Put { bytes: epoch.to_le_bytes().to_vec(), atomic: true };
-                self.send(Purpose::WriteEpoch(epoch), EPOCH, &work, step);
+                let work = FileOperation::Replace(epoch.to_le_bytes().to_vec());
+                self.send(Purpose::WriteEpoch(epoch), EPOCH, work, step);
                 Vec::new()
             }
-            (Purpose::WriteEpoch(epoch), Outcome::Done) => {
+            (Purpose::WriteEpoch(epoch), FileResult::Done) => {
                 replicas.epoch = Some(*epoch);
                 for (purpose, path, work) in std::mem::take(&mut replicas.waiting) {
-                    self.begin(purpose, &path, &work, step);
+                    self.begin(purpose, &path, work, step);
                 }
                 Vec::new()
             }
@@ -249,11 +222,11 @@ impl<P> Volume<P> {
 
 impl<P> Replicas<P> {
     /// The bytes of a replica that a write makes; nothing if it is no write.
-    fn write(&mut self, is_log: bool, work: &Work) -> Option<Vec<u8>> {
+    fn write(&mut self, is_log: bool, work: &FileOperation) -> Option<Vec<u8>> {
         let content = match work {
-            Work::Put { bytes, .. } => bytes.clone(),
-            Work::Append(bytes) => [&self.log[..], bytes].concat(),
-            Work::Read | Work::Delete | Work::DeleteTree | Work::List => return None,
+            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => bytes.clone(),
+            FileOperation::Append(bytes) => [&self.log[..], bytes].concat(),
+            _ => return None,
         };
         if is_log {
             self.log.clone_from(&content);
@@ -273,15 +246,15 @@ impl<P> Replicas<P> {
 
 impl<P> Operation<P> {
     /// One place has answered.
-    fn answered(&mut self, result: FileResult<'_>, is_replica: bool) {
+    fn answered(&mut self, result: FileResult, is_replica: bool) {
         self.left -= 1;
         let is_good = match (&mut self.answer, result) {
             (Found::Done, FileResult::Done) => true,
             (Found::Content(_), FileResult::Content(None)) => true,
             (Found::Content(newest), FileResult::Content(Some(bytes))) => {
                 let read = match is_replica {
-                    true => read_replica(bytes),
-                    false => Some((0, 0, bytes.to_vec())),
+                    true => read_replica(&bytes),
+                    false => Some((0, 0, bytes)),
                 };
                 let is_readable = read.is_some();
                 let is_newer = |(epoch, version, _): &(u64, u64, Vec<u8>)| {
@@ -293,7 +266,7 @@ impl<P> Operation<P> {
                 is_readable
             }
             (Found::Names(all), FileResult::Names(names)) => {
-                all.extend(names.iter().cloned());
+                all.extend(names);
                 true
             }
             (_, FileResult::Full) => {
@@ -303,23 +276,6 @@ impl<P> Operation<P> {
             _ => false,
         };
         self.good += usize::from(is_good);
-    }
-}
-
-fn request(ticket: Ticket, place: Place, path: &str, work: &Work, step: &mut Step<'_>) {
-    let path = path.to_owned();
-    match work {
-        Work::Read => step.file(ticket, place, path, FileOperation::Read),
-        Work::Delete => step.file(ticket, place, path, FileOperation::Delete),
-        Work::DeleteTree => step.file(ticket, place, path, FileOperation::DeleteTree),
-        Work::List => step.file(ticket, place, path, FileOperation::List),
-        Work::Append(bytes) => step.write_file(ticket, place, path, bytes, FileOperation::Append),
-        Work::Put { bytes, atomic: true } => {
-            step.write_file(ticket, place, path, bytes, FileOperation::Replace);
-        }
-        Work::Put { bytes, atomic: false } => {
-            step.write_file(ticket, place, path, bytes, FileOperation::Overwrite);
-        }
     }
 }
 

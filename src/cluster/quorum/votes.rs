@@ -117,7 +117,7 @@ impl Votes {
     pub fn ended(
         &mut self,
         ticket: Ticket,
-        result: FileResult<'_>,
+        result: FileResult,
         members: NodeSet,
         step: &mut Step<'_>,
     ) {

@@ -1,19 +1,18 @@
 //! Whole clusters in a laboratory: join, form, move, failover, and what may never be.
 
-mod lab;
+pub mod devices;
+pub mod lab;
+mod whole;
 
 use crate::base::{SimDuration, seeds};
 use crate::cluster::{ClusterProfile, Control, GroupId, NetworkId, NodeId, NodeSet};
-use lab::{Lab, config, key_of};
+use lab::secs;
+use whole::{WholeLab, config, key_of};
 
-fn secs(seconds: u64) -> SimDuration {
-    SimDuration::from_secs(seconds)
-}
-
-fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> Lab {
-    let mut lab = Lab::new(config(nodes, groups, profile), seed);
+fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> WholeLab {
+    let mut lab = WholeLab::new(config(nodes, groups, profile), seed);
     (0..nodes).for_each(|node| lab.boot(node));
-    lab.run_for(secs(120));
+    lab.run(secs(120));
     lab
 }
 
@@ -31,14 +30,14 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     lab.writes = false;
     let owner = lab.online_at(3)[0];
     lab.set(owner, &key_of(1), 777);
-    lab.run_for(secs(2));
+    lab.run(secs(2));
     lab.control(owner, Control::MoveGroup { group: GroupId(1), to: None });
-    lab.run_for(secs(30));
+    lab.run(secs(30));
     assert_eq!((lab.online_at(3), lab.get(1 - owner, &key_of(1))), (vec![1 - owner], Some(777)));
     lab.set(1 - owner, &key_of(1), 888);
-    lab.run_for(secs(2));
+    lab.run(secs(2));
     lab.crash(1 - owner);
-    lab.run_for(secs(60));
+    lab.run(secs(60));
     assert_eq!((lab.online_at(3), lab.get(owner, &key_of(1))), (vec![owner], Some(888)));
 }
 
@@ -48,10 +47,10 @@ fn a_crash_moves_every_group_to_a_survivor() {
         for victim in 0..nodes {
             let mut lab = running(nodes, 2, ClusterProfile::w2k(4), victim as u64);
             lab.crash(victim);
-            lab.run_for(secs(60));
+            lab.run(secs(60));
             assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes}");
             lab.boot(victim);
-            lab.run_for(secs(60));
+            lab.run(secs(60));
             assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes} is back");
             assert_eq!(lab.violations, Vec::<String>::new());
         }
@@ -64,10 +63,10 @@ fn an_orderly_stop_moves_every_group_to_a_survivor() {
         for victim in 0..nodes {
             let mut lab = running(nodes, 2, ClusterProfile::w2k(4), victim as u64);
             lab.stop_service(victim, false);
-            lab.run_for(secs(60));
+            lab.run(secs(60));
             assert!(!lab.hosts[victim].node.runs(), "node {victim} of {nodes}");
             lab.start_service(victim);
-            lab.run_for(secs(60));
+            lab.run(secs(60));
             assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes} is back");
             assert_eq!(lab.violations, Vec::<String>::new());
         }
@@ -82,14 +81,14 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
         let owner = usize::from(quorum_owner.0) - 1;
         let to = Some(NodeId(2 - owner as u8));
         lab.control(owner, Control::MoveGroup { group: GroupId(1), to });
-        lab.run_for(secs(30));
+        lab.run(secs(30));
         // It loses its power in the middle of its shutdown, and cannot say that it leaves.
         lab.stop_service(1 - owner, true);
-        lab.run_for(SimDuration::from_millis(20));
+        lab.run(SimDuration::from_millis(20));
         lab.crash(1 - owner);
-        let alone = |lab: &Lab| lab.hosts[owner].node.members() == NodeSet::only(quorum_owner);
+        let alone = |lab: &WholeLab| lab.hosts[owner].node.members() == NodeSet::only(quorum_owner);
         (0..60).find(|_| {
-            lab.run_for(secs(1));
+            lab.run(secs(1));
             alone(&lab)
         })
     };
@@ -101,11 +100,11 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
 
 /// Faults at random, then peace: everything is online once, and nothing was ever online twice.
 fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String> {
-    let mut lab = Lab::new(config(nodes, 2, profile), seed);
+    let mut lab = WholeLab::new(config(nodes, 2, profile), seed);
     (0..nodes).for_each(|node| lab.boot(node));
     for _ in 0..12 {
         let wait = lab.chance.between(1, 60_000);
-        lab.run_for(SimDuration::from_millis(wait));
+        lab.run(SimDuration::from_millis(wait));
         let node = lab.chance.below(nodes as u64) as usize;
         match lab.chance.below(9) {
             0 | 1 => lab.crash(node),
@@ -113,7 +112,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
             3 => {
                 lab.pause(node);
                 let wait = lab.chance.between(1, 30_000);
-                lab.run_for(SimDuration::from_millis(wait));
+                lab.run(SimDuration::from_millis(wait));
                 lab.resume(node);
             }
             4 => {
@@ -133,7 +132,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
                 if lab.hosts[node].up && !lab.hosts[node].paused {
                     lab.stop_service(node, false);
                     let wait = lab.chance.between(1, 30_000);
-                    lab.run_for(SimDuration::from_millis(wait));
+                    lab.run(SimDuration::from_millis(wait));
                     lab.start_service(node);
                 }
             }
@@ -142,7 +141,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
     lab.cut.clear();
     (0..nodes).for_each(|node| lab.resume(node));
     (0..nodes).for_each(|node| lab.boot(node));
-    lab.run_for(secs(600));
+    lab.run(secs(600));
     if let Some(violation) = lab.violations.first() {
         return Err(violation.clone());
     }

@@ -1,12 +1,11 @@
 //! What goes into the cluster service of a simulated node, and what is done with what comes out.
 
-use super::answers::{Answer, Due, FileOutcome};
-use super::service::{ClusterHost, OWN_REQUEST};
+use super::service::{ClusterHost, Due, OWN_REQUEST};
 use crate::base::{Machine, Outbox};
 use crate::cluster::world::news::{ClusterNews, entry};
 use crate::cluster::{
-    ClusterEvent, ClusterInput, ClusterOutput, FileResult, Observation, PORT, Part, RegistryReply,
-    ResourceCall, ResourceId, ResourceState, Ticket,
+    ClusterEvent, ClusterInput, ClusterOutput, Observation, PORT, Part, ResourceCall, ResourceId,
+    ResourceState,
 };
 use crate::net::PacketHeader;
 use crate::sim::{Desk, LogEntry, What};
@@ -40,10 +39,10 @@ impl ClusterHost {
                     self.scsi(ticket, disk, command, desk);
                 }
                 ClusterOutput::File { ticket, place, path, operation } => {
-                    self.file(ticket, place, &path, operation, &out, desk);
+                    self.file(ticket, place, &path, operation, desk);
                 }
                 ClusterOutput::Registry { ticket, action } => {
-                    self.registry(ticket, action, &out, desk);
+                    self.registry(ticket, action, desk);
                 }
                 ClusterOutput::Resource { resource, call } => self.call(resource, call, desk),
                 ClusterOutput::Log(event) => {
@@ -107,8 +106,10 @@ impl ClusterHost {
     /// Passes on what the service waits for, until there is nothing more. While it stands still only its disk
     /// driver is told anything.
     pub(super) fn drain(&mut self, desk: &mut Desk<'_>) {
-        let is_for_a_driver =
-            |answer: &Answer| matches!(answer, Answer::Scsi(Ticket { part: Part::Disks, .. }, _));
+        let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
+            ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
+            _ => false,
+        };
         for _ in 0..ANSWERS_MAX {
             let answer = match self.hung {
                 false => self.answers.pop_front(),
@@ -118,43 +119,8 @@ impl ClusterHost {
                 }
             };
             let Some(answer) = answer else { return };
-            self.pass_on(&answer, desk);
+            self.input(answer, desk);
         }
-    }
-
-    fn pass_on(&mut self, answer: &Answer, desk: &mut Desk<'_>) {
-        let input = match answer {
-            Answer::Scsi(ticket, result) => ClusterInput::Scsi { ticket: *ticket, result: *result },
-            Answer::File(ticket, outcome) => {
-                let result = match outcome {
-                    FileOutcome::Done => FileResult::Done,
-                    FileOutcome::Content(content) => FileResult::Content(content.as_deref()),
-                    FileOutcome::Names(names) => FileResult::Names(names),
-                    FileOutcome::Locked => FileResult::Locked,
-                    FileOutcome::Full => FileResult::Full,
-                    FileOutcome::Failed => FileResult::Failed,
-                };
-                ClusterInput::File { ticket: *ticket, result }
-            }
-            Answer::Saved(ticket, saved) => {
-                let saved = saved.as_ref().map(Vec::as_slice).map_err(Clone::clone);
-                ClusterInput::Registry { ticket: *ticket, reply: RegistryReply::Saved(saved) }
-            }
-            Answer::Restored(ticket, restored) => {
-                let reply = RegistryReply::Restored(restored.clone());
-                ClusterInput::Registry { ticket: *ticket, reply }
-            }
-            Answer::Changed(ticket) => {
-                ClusterInput::Registry { ticket: *ticket, reply: RegistryReply::Changed }
-            }
-            Answer::Resource(resource, event) => {
-                ClusterInput::Resource { resource: *resource, event: *event }
-            }
-            Answer::Interface(network, works) => {
-                ClusterInput::Interface { network: *network, works: *works }
-            }
-        };
-        self.input(input, desk);
     }
 
     /// Something that had a time of its own has come.
@@ -163,7 +129,7 @@ impl ClusterHost {
             Due::Answer(answer) => self.answers.push_back(answer),
             Due::Mounted(ticket, disk) => {
                 let result = self.mounted(disk, desk);
-                self.answers.push_back(Answer::Scsi(ticket, result));
+                self.answers.push_back(ClusterInput::Scsi { ticket, result });
             }
             Due::Step { resource, call, online } => self.step(resource, call, online, desk),
         }

@@ -2,7 +2,6 @@
 //! neither.
 
 mod acting;
-mod answers;
 mod asked;
 mod conditions;
 mod configuration;

@@ -1,14 +1,11 @@
 //! What the cluster service does with its node's registry: save, restore, watch, and the cluster hive for
 //! those who look at it there.
 
-use super::answers::Answer;
 use super::service::{CLUSTER_KEY, ClusterHost};
-use crate::base::Outbox;
+use crate::cluster::database::change_hive;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
-use crate::cluster::{ClusterOutput, ClusterVersion, DbChange, RegistryAction, Ticket};
-use crate::registry::{
-    Caller, Checks, KeyPath, Registry, RegistryError, Restore, STORAGE_LOST_MAX, Value, WatchFilter,
-};
+use crate::cluster::{ClusterInput, ClusterVersion, RegistryAction, RegistryReply, Ticket};
+use crate::registry::{Caller, Checks, KeyPath, Restore, STORAGE_LOST_MAX, WatchFilter};
 use crate::sim::Desk;
 
 /// The cluster service, as it opens keys and as it is granted rights.
@@ -16,20 +13,14 @@ pub(super) const CALLER: Caller<'static> =
     Caller { process: "clussvc.exe", account: "Cluster Service" };
 
 impl ClusterHost {
-    pub(super) fn registry(
-        &mut self,
-        ticket: Ticket,
-        action: RegistryAction,
-        out: &Outbox<ClusterOutput>,
-        desk: &mut Desk<'_>,
-    ) {
+    pub(super) fn registry(&mut self, ticket: Ticket, action: RegistryAction, desk: &mut Desk<'_>) {
         let Some(registry) = desk.registry_mut() else { return };
         match action {
             RegistryAction::Save(key) => {
                 let saved = registry.save(&key, CALLER);
                 let digest = registry.digest(&key);
                 let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
-                self.answers.push_back(Answer::Saved(ticket, saved));
+                self.answers.push_back(answer(ticket, RegistryReply::Saved(saved)));
                 desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Restore { key, bytes, checked } => {
@@ -42,14 +33,14 @@ impl ClusterHost {
                     storage_lost_max: leaks.then_some(STORAGE_LOST_MAX),
                 };
                 let before = registry.digest(&key);
-                let restored = registry.restore(&key, out.bytes(bytes), &how).map(|_| ());
+                let restored = registry.restore(&key, &bytes, &how).map(|_| ());
                 let digest = registry.digest(&key);
                 let event = match restored {
                     Ok(()) => KeyEvent::Restored,
                     Err(_) if digest == before => KeyEvent::NotRestored,
                     Err(_) => KeyEvent::Spoilt,
                 };
-                self.answers.push_back(Answer::Restored(ticket, restored));
+                self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
                 desk.registry_changed();
                 desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
             }
@@ -81,7 +72,7 @@ impl ClusterHost {
             RegistryAction::ClusterHive(changes) => {
                 for change in changes {
                     // A change the database took cannot be refused here; if it is, the view lags behind.
-                    let _ = apply(registry, change);
+                    let _ = change_hive(registry, &change);
                 }
                 desk.registry_changed();
                 self.take_signals(desk);
@@ -89,7 +80,7 @@ impl ClusterHost {
             RegistryAction::LoadClusterHive(bytes) => {
                 let id = registry.hive(CLUSTER_KEY);
                 if let Some(id) = id.or_else(|| registry.mount(CLUSTER_KEY).ok()) {
-                    let _ = registry.load(id, out.bytes(bytes), Checks::None);
+                    let _ = registry.load(id, &bytes, Checks::None);
                 }
                 registry.take_dirtied();
                 desk.registry_changed();
@@ -104,7 +95,7 @@ impl ClusterHost {
         };
         for signal in registry.take_signals() {
             let ticket = self.watches.iter().find(|(_, (watch, _))| *watch == signal);
-            self.answers.extend(ticket.map(|(&ticket, _)| Answer::Changed(ticket)));
+            self.answers.extend(ticket.map(|(&ticket, _)| answer(ticket, RegistryReply::Changed)));
         }
     }
 
@@ -126,19 +117,6 @@ impl ClusterHost {
     }
 }
 
-fn apply(registry: &mut Registry, change: DbChange) -> Result<(), RegistryError> {
-    let path = |key: &str| -> Result<KeyPath, RegistryError> {
-        let cluster = KeyPath::parse(CLUSTER_KEY)?;
-        Ok(if key.is_empty() { cluster } else { cluster.join(key)? })
-    };
-    match change {
-        DbChange::CreateKey(key) => registry.create(&path(&key)?).map(|_| ()),
-        DbChange::DeleteKey(key) => registry.delete_tree(&path(&key)?),
-        DbChange::SetValue { key, name, data } => {
-            registry.set(&path(&key)?, &name, Value::from(&data))
-        }
-        DbChange::DeleteValue { key, name } => {
-            registry.delete_value(&path(&key)?, &name).map(|_| ())
-        }
-    }
+fn answer(ticket: Ticket, reply: RegistryReply) -> ClusterInput<'static> {
+    ClusterInput::Registry { ticket, reply }
 }

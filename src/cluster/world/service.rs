@@ -4,14 +4,14 @@
 //! Its process comes and goes while the node runs; what belongs to the node's drivers and to the service
 //! control manager stays.
 
-use super::answers::{Answer, Due};
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use crate::base::{Machine, Outbox, RestingStream, SimDuration, SimTime};
 use crate::cluster::world::news::{ClusterNews, ENDED_WITH_ERROR};
 use crate::cluster::{
-    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, GroupId, HaltReason,
-    NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches, Ticket,
+    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
+    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
+    Ticket,
 };
 use crate::net::InterfaceId;
 use crate::registry::{KeyPath, WatchId, is_name};
@@ -31,6 +31,17 @@ const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
 
 /// A node's adapter on a network, with the address that the cluster knows.
 pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
+
+/// What has a time of its own.
+#[derive(Debug)]
+pub(super) enum Due {
+    /// A disk is done with what it was asked.
+    Answer(ClusterInput<'static>),
+    /// A volume that was being mounted can be completed.
+    Mounted(Ticket, DiskId),
+    /// A resource DLL is done, unless it was called again since this call.
+    Step { resource: ResourceId, call: u32, online: bool },
+}
 
 /// The cluster service on a node.
 #[derive(Debug)]
@@ -54,7 +65,8 @@ pub struct ClusterHost {
     /// A shutdown goes on without it from this time.
     stop_by: Option<SimTime>,
     halted: Option<HaltReason>,
-    pub(super) answers: VecDeque<Answer>,
+    /// What the service gets as soon as it has nothing else to do.
+    pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// What comes later, by time and order.
     due: BTreeMap<(SimTime, u32), Due>,
     asked: u32,
@@ -189,7 +201,7 @@ impl ClusterHost {
         }
         desk.set_up(card, works && on);
         if self.spec.config.profile.detects_link_failure && on {
-            self.answers.push_back(Answer::Interface(network, works));
+            self.answers.push_back(ClusterInput::Interface { network, works });
         }
         self.addresses_follow_adapter(network, works, desk);
         self.drain(desk);
@@ -229,7 +241,9 @@ impl ClusterHost {
         let clusdb = ClusterHost::read_own(CLUSDB, desk);
         self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, desk);
         if self.spec.config.profile.detects_link_failure {
-            self.answers.extend(down.iter().map(|(network, _)| Answer::Interface(*network, false)));
+            self.answers.extend(
+                down.iter().map(|&(network, _)| ClusterInput::Interface { network, works: false }),
+            );
         }
         self.drain(desk);
     }

@@ -1,11 +1,10 @@
 //! What the cluster service does with disks: SCSI commands, files on the node's own disk, on shared ones and
 //! on those of other nodes. What a command does it does at once; its answer comes when the disk is done.
 
-use super::answers::{Answer, Due, FileOutcome};
-use super::service::ClusterHost;
-use crate::base::{Outbox, SimDuration, SimTime, hash_bytes};
+use super::service::{ClusterHost, Due};
+use crate::base::{SimDuration, SimTime, hash_bytes};
 use crate::cluster::{
-    ClusterOutput, DiskId, FileOperation, NodeId, Place, ScsiCommand, ScsiResult, Ticket,
+    ClusterInput, DiskId, FileOperation, FileResult, NodeId, Place, ScsiCommand, ScsiResult, Ticket,
 };
 use crate::sim::Desk;
 use crate::sim::disk::Disk;
@@ -43,7 +42,7 @@ impl ClusterHost {
         let signature = self.signature(disk);
         let done = desk.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
         if let Some((at, result)) = done {
-            let answer = |result| Due::Answer(Answer::Scsi(ticket, result));
+            let answer = |result| Due::Answer(ClusterInput::Scsi { ticket, result });
             self.later(at, result.map_or(Due::Mounted(ticket, disk), answer));
         }
     }
@@ -105,35 +104,34 @@ impl ClusterHost {
         place: Place,
         path: &str,
         operation: FileOperation,
-        out: &Outbox<ClusterOutput>,
+
         desk: &mut Desk<'_>,
     ) {
         let now = desk.time();
         let (result, at) = match place {
             Place::Own => {
                 let Some(system) = desk.system() else { return };
-                let done = on_own_disk(system.disk(), path, operation, out, now);
+                let done = on_own_disk(system.disk(), path, operation, now);
                 system.disk().settle(now);
                 done
             }
-            Place::Replica(owner) => self.on_replica(owner, path, operation, out, desk),
+            Place::Replica(owner) => self.on_replica(owner, path, operation, desk),
             Place::Disk(disk) => {
                 let disk = self.signature(disk);
-                let done = desk.on_bus(|bus, me, now| {
-                    on_shared_disk(bus, (me, disk), path, operation, out, now)
-                });
+                let done = desk
+                    .on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));
                 let Some(done) = done else { return };
-                if let Ok(FileOutcome::Content(Some(bytes))) = &done.result {
+                if let Ok(FileResult::Content(Some(bytes))) = &done.result {
                     desk.fold(hash_bytes(bytes));
                 }
                 let result = done.result.unwrap_or_else(|why| match why {
-                    FileError::Full => FileOutcome::Full,
-                    _ => FileOutcome::Failed,
+                    FileError::Full => FileResult::Full,
+                    _ => FileResult::Failed,
                 });
                 (result, done.at)
             }
         };
-        self.later(at, Due::Answer(Answer::File(ticket, result)));
+        self.later(at, Due::Answer(ClusterInput::File { ticket, result }));
     }
 
     /// Files that nodes share for the quorum of a majority node set (KB 258750).
@@ -142,9 +140,9 @@ impl ClusterHost {
         owner: NodeId,
         path: &str,
         operation: FileOperation,
-        out: &Outbox<ClusterOutput>,
+
         desk: &mut Desk<'_>,
-    ) -> (FileOutcome, SimTime) {
+    ) -> (FileResult, SimTime) {
         let (me, now) = (self.node, desk.time());
         let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
         let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
@@ -154,20 +152,20 @@ impl ClusterHost {
         let Some(disk) = disk else {
             // A lock that cannot be reached any more is none.
             locks.retain(|(whose, _), by| *whose != owner || *by != me);
-            return (FileOutcome::Failed, now + SHARE_TIMEOUT);
+            return (FileResult::Failed, now + SHARE_TIMEOUT);
         };
         let key = (owner, path.to_owned());
         let (result, at) = match operation {
-            _ if locks.get(&key).is_some_and(|locker| *locker != me) => (FileOutcome::Locked, now),
+            _ if locks.get(&key).is_some_and(|locker| *locker != me) => (FileResult::Locked, now),
             FileOperation::Lock => {
                 locks.insert(key, me);
-                (FileOutcome::Done, now)
+                (FileResult::Done, now)
             }
             FileOperation::Unlock => {
                 locks.remove(&key);
-                (FileOutcome::Done, now)
+                (FileResult::Done, now)
             }
-            operation => on_own_disk(&disk, path, operation, out, now),
+            operation => on_own_disk(&disk, path, operation, now),
         };
         (result, at + if owner == me { SimDuration::ZERO } else { SHARE_TRIP })
     }
@@ -178,55 +176,50 @@ fn on_own_disk(
     disk: &Disk,
     path: &str,
     operation: FileOperation,
-    out: &Outbox<ClusterOutput>,
+
     now: SimTime,
-) -> (FileOutcome, SimTime) {
-    let result = try_own_disk(disk, &own_path(path), operation, out);
+) -> (FileResult, SimTime) {
+    let result = try_own_disk(disk, &own_path(path), operation);
     let result = result.unwrap_or_else(|error| match error.kind() {
-        io::ErrorKind::StorageFull => FileOutcome::Full,
-        _ => FileOutcome::Failed,
+        io::ErrorKind::StorageFull => FileResult::Full,
+        _ => FileResult::Failed,
     });
     (result, disk.submit(now).unwrap_or(now))
 }
 
-fn try_own_disk(
-    disk: &Disk,
-    path: &str,
-    operation: FileOperation,
-    out: &Outbox<ClusterOutput>,
-) -> io::Result<FileOutcome> {
+fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result<FileResult> {
     Ok(match operation {
         // Nobody else opens a node's own files.
-        FileOperation::Lock | FileOperation::Unlock => FileOutcome::Done,
-        FileOperation::Read => FileOutcome::Content(disk.read_file(path)?),
+        FileOperation::Lock | FileOperation::Unlock => FileResult::Done,
+        FileOperation::Read => FileResult::Content(disk.read_file(path)?),
         FileOperation::Replace(bytes) => {
-            disk.replace_file(path, out.bytes(bytes))?;
-            FileOutcome::Done
+            disk.replace_file(path, &bytes)?;
+            FileResult::Done
         }
         FileOperation::Overwrite(bytes) => {
-            let (file, bytes) = (disk.open(path), out.bytes(bytes));
-            file.write(0, bytes)?;
+            let file = disk.open(path);
+            file.write(0, &bytes)?;
             file.set_len(bytes.len() as u64)?;
             file.sync_data()?;
-            FileOutcome::Done
+            FileResult::Done
         }
         FileOperation::Append(bytes) => {
             let file = disk.open(path);
-            file.write(file.len()?, out.bytes(bytes))?;
+            file.write(file.len()?, &bytes)?;
             file.sync_data()?;
-            FileOutcome::Done
+            FileResult::Done
         }
         FileOperation::Delete => {
             disk.remove_file(path);
-            FileOutcome::Done
+            FileResult::Done
         }
         FileOperation::DeleteTree => {
             disk.names(path).iter().for_each(|name| disk.remove_file(name));
-            FileOutcome::Done
+            FileResult::Done
         }
         FileOperation::List => {
             let cut = own_path("").len();
-            FileOutcome::Names(disk.names(path).iter().map(|n| n[cut..].to_owned()).collect())
+            FileResult::Names(disk.names(path).iter().map(|n| n[cut..].to_owned()).collect())
         }
     })
 }
@@ -236,29 +229,27 @@ fn on_shared_disk(
     (node, disk): (Initiator, Signature),
     path: &str,
     operation: FileOperation,
-    out: &Outbox<ClusterOutput>,
+
     now: SimTime,
-) -> BusAnswer<FileOutcome, FileError> {
+) -> BusAnswer<FileResult, FileError> {
     let done = |answer: BusAnswer<(), FileError>| {
         let missing = answer.result == Err(FileError::NotFound);
         let answer = if missing { BusAnswer { at: answer.at, result: Ok(()) } } else { answer };
-        answer.map(|()| FileOutcome::Done)
+        answer.map(|()| FileResult::Done)
     };
     match operation {
         FileOperation::Read => {
             let answer = bus.read(node, disk, path, now);
             let result = match answer.result {
-                Err(FileError::NotFound) => Ok(FileOutcome::Content(None)),
-                read => read.map(|bytes| FileOutcome::Content(Some(bytes))),
+                Err(FileError::NotFound) => Ok(FileResult::Content(None)),
+                read => read.map(|bytes| FileResult::Content(Some(bytes))),
             };
             BusAnswer { at: answer.at, result }
         }
-        FileOperation::Replace(bytes) => done(bus.replace(node, disk, path, out.bytes(bytes), now)),
-        FileOperation::Overwrite(bytes) => {
-            done(bus.overwrite(node, disk, path, out.bytes(bytes), now))
-        }
+        FileOperation::Replace(bytes) => done(bus.replace(node, disk, path, &bytes, now)),
+        FileOperation::Overwrite(bytes) => done(bus.overwrite(node, disk, path, &bytes, now)),
         FileOperation::Append(bytes) => {
-            done(bus.append(node, disk, path, out.bytes(bytes), Flush::Through, now))
+            done(bus.append(node, disk, path, &bytes, Flush::Through, now))
         }
         FileOperation::Delete => done(bus.delete(node, disk, path, now)),
         FileOperation::DeleteTree => {
@@ -275,10 +266,10 @@ fn on_shared_disk(
             }
             done(last)
         }
-        FileOperation::List => bus.list(node, disk, path, now).map(FileOutcome::Names),
+        FileOperation::List => bus.list(node, disk, path, now).map(FileResult::Names),
         // Whoever holds the disk is alone with its files.
         FileOperation::Lock | FileOperation::Unlock => {
-            BusAnswer { at: now, result: Ok(FileOutcome::Done) }
+            BusAnswer { at: now, result: Ok(FileResult::Done) }
         }
     }
 }

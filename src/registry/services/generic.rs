@@ -41,13 +41,7 @@ impl StartType {
 
     /// The number in the registry.
     pub fn number(self) -> u32 {
-        match self {
-            StartType::Boot => 0,
-            StartType::System => 1,
-            StartType::Automatic => 2,
-            StartType::Manual => 3,
-            StartType::Disabled => 4,
-        }
+        self as u32
     }
 }
 

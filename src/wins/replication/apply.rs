@@ -6,17 +6,17 @@
 
 use super::conflict::{ChallengeVerdict, ConflictRules, Decision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
-use crate::base::{Now, Outbox, WallTime};
-use crate::wins::core::{ChallengeOutcome, Core, ReleaseDemand, ReplicaChallenge};
-use crate::wins::io::{About, Observation, WinsEvent, WinsOutput};
+use crate::base::{Now, WallTime};
+use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
+use crate::wins::io::{About, Observation, WinsEvent};
 use crate::wins::members::{MEMBERS_MAX, Members};
-use crate::wins::partners::owner_wanted;
+use crate::wins::partners::{ReplicationScope, owner_wanted};
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
-use crate::wire::ScopeId;
 use crate::wire::replication::{
     Member as WireMember, ReplicaAddresses, ReplicaRecord, ReplicaState,
 };
+use crate::wire::{ScopeId, Suffix};
 use std::net::Ipv4Addr;
 
 /// What became of a replica.
@@ -37,7 +37,7 @@ pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let list = || -> Vec<WireMember> {
         let member = |m: &Member| WireMember { owner: m.owner.address(), address: m.address };
-        record.members.as_slice().iter().map(member).collect()
+        record.members.iter().map(member).collect()
     };
     let addresses = match record.kind {
         NameKind::Unique => ReplicaAddresses::Unique(first),
@@ -114,63 +114,76 @@ pub fn from_wire(
     })
 }
 
+/// Whether a record travels under this scope (Q251221).
+pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
+    scope == ReplicationScope::All
+        || record.name.suffix() == Suffix::DOMAIN_MASTER
+        || record.kind == NameKind::InternetGroup
+}
+
+/// What is worth applying of a record that a pull has brought.
+pub(super) fn admitted(
+    wire: &ReplicaRecord,
+    owner: Owner,
+    scope: ReplicationScope,
+    ctx: &mut Ctx<'_>,
+) -> Option<NameRecord> {
+    let mut record = from_wire(wire, owner, &ctx.core.profile, ctx.now.wall)?;
+    (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)
+}
+
 /// Applies one replica.
-pub(super) fn apply(
-    core: &mut Core,
-    incoming: NameRecord,
-    now: Now,
-    out: &mut Outbox<WinsOutput>,
-) -> Applied {
-    let rules = ConflictRules::of(&core.profile);
-    let stored = core.names.get(&incoming.name, &incoming.scope);
+pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    let rules = ConflictRules::of(&ctx.core.profile);
+    let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
     // Q190506: a special group that lists nobody and is no tombstone.
-    let impossible = core.profile.bad_replica_stops_pull
+    let impossible = ctx.core.profile.bad_replica_stops_pull
         && incoming.kind == NameKind::InternetGroup
         && incoming.is_active()
         && incoming.members.is_empty();
     if impossible {
-        return refuse(core, &incoming, out);
+        return refuse(&incoming, ctx);
     }
-    let decision = decide(&rules, core.profile.migrate_on, core.own, stored, &incoming);
+    let decision = decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored, &incoming);
     let Some(stored) = stored.cloned() else {
         return match decision {
-            Decision::Replace => store(core, None, incoming, out),
-            _ => refuse(core, &incoming, out),
+            Decision::Replace => store(None, incoming, ctx),
+            _ => refuse(&incoming, ctx),
         };
     };
     if stored == incoming {
         return Applied::Not;
     }
     match decision {
-        Decision::Replace => store(core, Some(&stored), incoming, out),
+        Decision::Replace => store(Some(&stored), incoming, ctx),
         Decision::ReplaceDemandRelease => {
-            if core.profile.replica_beats_own && stored.owner == core.own {
+            if ctx.core.profile.replica_beats_own && stored.owner == ctx.core.own {
                 // Q136571: its owner is asked for a higher version, so that all servers learn of it. How is
                 // not public, and no layout is invented that a real partner would misread: only logged.
                 let about = About::name(incoming.name, incoming.owner.address());
-                core.log_about(WinsEvent::AskedToRaise, about, out);
+                ctx.log_about(WinsEvent::AskedToRaise, about);
             }
-            demand_release(core, &stored, Some(&incoming));
-            store(core, Some(&stored), incoming, out)
+            demand_release(ctx.core, &stored, Some(&incoming));
+            store(Some(&stored), incoming, ctx)
         }
-        Decision::Keep => keep(core, &incoming, out),
+        Decision::Keep => keep(&incoming, ctx),
         Decision::KeepStatic => {
             let about = About::name(incoming.name, incoming.owner.address());
-            core.log_about(WinsEvent::StaticClash, about, out);
-            keep(core, &incoming, out)
+            ctx.log_about(WinsEvent::StaticClash, about);
+            keep(&incoming, ctx)
         }
         Decision::KeepNewVersion | Decision::KeepNewVersionPush => {
             let push = decision == Decision::KeepNewVersionPush;
-            keep_with_new_version(core, stored, &incoming, push, out)
+            keep_with_new_version(stored, &incoming, push, ctx)
         }
         Decision::Challenge => {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
-            core.wait_for_decision(&incoming);
-            core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
+            ctx.core.wait_for_decision(&incoming);
+            ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
             Applied::Not
         }
-        Decision::Merge => join(core, &rules, stored, incoming, now, out),
-        Decision::Refuse => refuse(core, &incoming, out),
+        Decision::Merge => join(&rules, stored, incoming, ctx),
+        Decision::Refuse => refuse(&incoming, ctx),
     }
 }
 
@@ -195,26 +208,19 @@ pub(super) fn as_own(mut record: NameRecord, core: &Core, now: Now) -> NameRecor
 ///
 /// Q312141: the look-up that misses the members' owners brings such a server back into the owner table.
 /// Q312964: a list of the only owners wanted does not look into groups either.
-pub(super) fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
+fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
     let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
     if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()
     {
         return true;
     }
-    let unwanted = |core: &Core, member: &Member| !owner_wanted(&core.profile, member.owner);
-    if !record.members.as_slice().iter().any(|member| unwanted(core, member)) {
+    let unwanted = |member: &Member| !owner_wanted(&core.profile, member.owner);
+    if !record.members.iter().any(unwanted) {
         return true;
     }
     if core.profile.persona_members_pass {
-        let strangers: Vec<Owner> = record
-            .members
-            .as_slice()
-            .iter()
-            .filter(|member| unwanted(core, member))
-            .map(|member| member.owner)
-            .collect();
-        for owner in strangers {
-            core.names.raise_maximum(owner, VersionId::ZERO);
+        for member in record.members.iter().filter(|member| unwanted(member)) {
+            core.names.raise_maximum(member.owner, VersionId::ZERO);
         }
         return true;
     }
@@ -224,52 +230,50 @@ pub(super) fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) ->
 
 /// Does what the end of a challenge decides.
 pub(super) fn challenged(
-    core: &mut Core,
     challenge: ReplicaChallenge,
     outcome: ChallengeOutcome,
-    now: Now,
-    out: &mut Outbox<WinsOutput>,
+    ctx: &mut Ctx<'_>,
 ) -> Applied {
     let incoming = challenge.incoming;
-    let stored = core.names.get(&incoming.name, &incoming.scope).cloned();
+    let stored = ctx.core.names.get(&incoming.name, &incoming.scope).cloned();
     let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
         // The record is another one by now: decide anew, or the replica would never come back.
-        return apply(core, incoming, now, out);
+        return apply(incoming, ctx);
     };
     let answer = match &outcome {
         ChallengeOutcome::Held { addresses, .. } => Some(addresses.as_slice()),
         _ => None,
     };
-    let rules = ConflictRules::of(&core.profile);
+    let rules = ConflictRules::of(&ctx.core.profile);
     match after_challenge(&rules, &stored, &incoming, answer) {
         ChallengeVerdict::Replace { demand } => {
             if demand && incoming.kind == NameKind::Multihomed {
                 // MS-WINSRA C5: only those registered here.
-                let (mut ours, own) = (stored.clone(), core.own);
+                let (mut ours, own) = (stored.clone(), ctx.core.own);
                 ours.members.retain(|member| member.owner == own);
-                demand_release(core, &ours, Some(&incoming));
+                demand_release(ctx.core, &ours, Some(&incoming));
             } else if demand {
-                demand_release(core, &stored, Some(&incoming));
+                demand_release(ctx.core, &stored, Some(&incoming));
             }
-            store(core, Some(&stored), incoming, out)
+            store(Some(&stored), incoming, ctx)
         }
         ChallengeVerdict::KeepNewVersion => {
-            let Some(version) = core.assign_version(stored.name, out) else {
+            let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
                 return Applied::Later;
             };
-            let (mut kept, own) = (stored, core.own);
+            let (mut kept, own) = (stored, ctx.core.own);
             let covered = |member: &Member| {
                 incoming.has_address(member.address) || member.owner == incoming.owner
             };
-            if !kept.members.as_slice().iter().all(covered) {
+            if !kept.members.iter().all(covered) {
                 kept.members.retain(|member| !covered(member));
             }
             kept.version = version;
             let mut elsewhere = kept.clone();
             elsewhere.members.retain(|member| member.owner != own);
-            demand_release(core, &elsewhere, None);
-            core.put(kept, out);
-            keep(core, &incoming, out);
+            demand_release(ctx.core, &elsewhere, None);
+            ctx.core.put(kept, ctx.out);
+            keep(&incoming, ctx);
             Applied::Stored
         }
         ChallengeVerdict::Keep { demand } => {
@@ -277,61 +281,53 @@ pub(super) fn challenged(
                 // The holder keeps the name; whoever else has it, by its answer, gives it up.
                 let mut elsewhere = incoming.clone();
                 elsewhere.members.retain(|member| !stored.has_address(member.address));
-                demand_release(core, &elsewhere, None);
+                demand_release(ctx.core, &elsewhere, None);
             }
-            keep(core, &incoming, out)
+            keep(&incoming, ctx)
         }
         ChallengeVerdict::Join => {
             let mut joined = incoming;
             joined.kind = NameKind::Multihomed;
-            for member in stored.members.as_slice() {
-                if !joined.has_address(member.address) && joined.members.len() < MEMBERS_MAX {
-                    joined.members.push(*member);
-                }
-            }
-            store(core, Some(&stored), joined, out)
+            joined.members.join(&stored.members);
+            store(Some(&stored), joined, ctx)
         }
     }
 }
 
-fn store(
-    core: &mut Core,
-    stored: Option<&NameRecord>,
-    incoming: NameRecord,
-    out: &mut Outbox<WinsOutput>,
-) -> Applied {
+fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     let (name, owner, version) = (incoming.name, incoming.owner, incoming.version);
     if stored.is_some_and(|stored| stored.owner != owner && stored.is_active()) {
-        core.observe(Observation::Conflict { name, incoming: owner, kept: false }, out);
+        ctx.observe(Observation::Conflict { name, incoming: owner, kept: false });
     }
-    core.put(incoming, out);
-    core.observe(Observation::ReplicaApplied { name, owner, version }, out);
+    ctx.core.put(incoming, ctx.out);
+    ctx.observe(Observation::ReplicaApplied { name, owner, version });
     Applied::Stored
 }
 
-fn keep(core: &mut Core, incoming: &NameRecord, out: &mut Outbox<WinsOutput>) -> Applied {
+fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     let (name, owner) = (incoming.name, incoming.owner);
-    core.observe(Observation::Conflict { name, incoming: owner, kept: true }, out);
+    ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
     Applied::Not
 }
 
-fn refuse(core: &mut Core, incoming: &NameRecord, out: &mut Outbox<WinsOutput>) -> Applied {
-    if incoming.owner != core.own {
+fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    if incoming.owner != ctx.core.own {
         let about = About::name(incoming.name, incoming.owner.address());
-        core.log_about(WinsEvent::BadReplica, about, out);
+        ctx.log_about(WinsEvent::BadReplica, about);
         return Applied::Refused;
     }
     Applied::Not
 }
 
 fn keep_with_new_version(
-    core: &mut Core,
     mut stored: NameRecord,
     incoming: &NameRecord,
     push: bool,
-    out: &mut Outbox<WinsOutput>,
+    ctx: &mut Ctx<'_>,
 ) -> Applied {
-    let Some(version) = core.assign_version(stored.name, out) else { return Applied::Later };
+    let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
+        return Applied::Later;
+    };
     stored.version = version;
     // MS-WINSRA C5: a tombstone speaks for the members its owner had registered.
     let gone = |member: &Member| {
@@ -339,43 +335,41 @@ fn keep_with_new_version(
     };
     if stored.kind == NameKind::Multihomed
         && incoming.kind == NameKind::Multihomed
-        && !stored.members.as_slice().iter().all(gone)
+        && !stored.members.iter().all(gone)
     {
         stored.members.retain(|member| !gone(member));
     }
-    core.put(stored, out);
+    ctx.core.put(stored, ctx.out);
     if push {
-        core.changes.urgent = core.changes.urgent.saturating_add(1);
+        ctx.core.changes.urgent = ctx.core.changes.urgent.saturating_add(1);
     }
-    keep(core, incoming, out);
+    keep(incoming, ctx);
     Applied::Stored
 }
 
 fn join(
-    core: &mut Core,
     rules: &ConflictRules,
     mut stored: NameRecord,
     incoming: NameRecord,
-    now: Now,
-    out: &mut Outbox<WinsOutput>,
+    ctx: &mut Ctx<'_>,
 ) -> Applied {
-    let is_own = stored.owner == core.own;
-    let (members, under) = match merge(rules.merge_takes_over, core.own, &stored, &incoming) {
+    let is_own = stored.owner == ctx.core.own;
+    let (members, under) = match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
         // The fault Q190506: taken over, with a new version, though the list did not grow.
-        Merge::Keep if core.profile.merge_always_takes_ownership => {
+        Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
             (stored.members.clone(), MergedOwner::Own)
         }
-        Merge::Keep => return keep(core, &incoming, out),
+        Merge::Keep => return keep(&incoming, ctx),
         // The fault Q140978: the list grows under the version that partners have already.
-        Merge::Joined { members, .. } if core.profile.merge_keeps_version && is_own => {
+        Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
             (members, MergedOwner::Stored)
         }
-        Merge::Replace => return store(core, Some(&stored), incoming, out),
+        Merge::Replace => return store(Some(&stored), incoming, ctx),
         Merge::Joined { members, under } => (members, under),
     };
     let (owner, version) = match under {
-        MergedOwner::Own => match core.assign_version(stored.name, out) {
-            Some(version) => (core.own, version),
+        MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
+            Some(version) => (ctx.core.own, version),
             None => return Applied::Later,
         },
         MergedOwner::Incoming => (incoming.owner, incoming.version),
@@ -384,25 +378,25 @@ fn join(
     if stored.is_static() || incoming.is_static() {
         stored.origin = Origin::Static;
     }
-    let own_stamp = |m: &&Member| m.owner == core.own;
-    let newest = members.as_slice().iter().filter(own_stamp).map(|m| m.stamp).max();
-    let verify = now.wall + core.profile.verification_interval;
+    let own_stamp = |m: &&Member| m.owner == ctx.core.own;
+    let newest = members.iter().filter(own_stamp).map(|m| m.stamp).max();
+    let verify = ctx.now.wall + ctx.core.profile.verification_interval;
     stored.stamp = match (stored.origin, newest) {
         (Origin::Static, _) => WallTime::NEVER,
-        _ if core.profile.merged_groups_never_age => WallTime::NEVER,
-        (_, Some(newest)) if owner == core.own => newest,
+        _ if ctx.core.profile.merged_groups_never_age => WallTime::NEVER,
+        (_, Some(newest)) if owner == ctx.core.own => newest,
         _ => verify,
     };
     if members.is_empty() {
         stored.state = RecordState::Tombstone;
-        stored.stamp = now.wall + core.profile.extinction_timeout;
+        stored.stamp = ctx.now.wall + ctx.core.profile.extinction_timeout;
     }
     let name = stored.name;
     stored.members = members;
     (stored.owner, stored.version) = (owner, version);
-    core.put(stored, out);
+    ctx.core.put(stored, ctx.out);
     if under == MergedOwner::Incoming {
-        core.observe(Observation::ReplicaApplied { name, owner, version }, out);
+        ctx.observe(Observation::ReplicaApplied { name, owner, version });
     }
     Applied::Stored
 }

@@ -191,29 +191,15 @@ impl ConflictRules {
     }
 }
 
-/// The row or column part of a kind.
-fn kind_index(kind: NameKind) -> usize {
-    match kind {
-        NameKind::Unique => 0,
-        NameKind::Group => 1,
-        NameKind::InternetGroup => 2,
-        NameKind::Multihomed => 3,
-    }
-}
-
 /// The cell for two records of different owners, none of them static.
 pub fn cell(
     table: &Table,
     stored: (NameKind, RecordState),
     incoming: (NameKind, RecordState),
 ) -> Cell {
-    let row = kind_index(stored.0) * 3
-        + match stored.1 {
-            RecordState::Active => 0,
-            RecordState::Released => 1,
-            RecordState::Tombstone => 2,
-        };
-    let column = kind_index(incoming.0) * 2 + usize::from(incoming.1 != RecordState::Active);
+    let row = usize::from(stored.0.code() * 3 + stored.1.code());
+    let column =
+        usize::from(incoming.0.code()) * 2 + usize::from(incoming.1 != RecordState::Active);
     table[row][column]
 }
 
@@ -308,7 +294,6 @@ pub fn challenge_targets(
     let several = stored.kind == NameKind::Multihomed || incoming.kind == NameKind::Multihomed;
     stored
         .members
-        .as_slice()
         .iter()
         .filter(|member| !incoming.has_address(member.address))
         .filter(|member| !(several && member.owner == incoming.owner))

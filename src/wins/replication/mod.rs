@@ -5,6 +5,7 @@
 //! | `association` | one connection: start, handles, frames |
 //! | `serve` | answers what partners ask: maps, records, notifications |
 //! | `pull` | asks partners: standard, notified and verification pulls, one after another |
+//! | `job` | one such pull: whom it asks for what, and how far it is |
 //! | `schedule` | when partners are pulled from |
 //! | `verify` | compares replicas with what their owner holds, on its own and as a consistency check |
 //! | `recovery` | gets own records back after a lost database |
@@ -25,6 +26,7 @@ pub mod conflict;
 mod apply;
 mod association;
 mod discovery;
+mod job;
 mod merge;
 mod pull;
 mod push;
@@ -38,15 +40,15 @@ pub use self::discovery::FOUND_MAX;
 pub use self::pull::NAME_LEN_MAX;
 
 use self::association::{Association, AssociationState, Purpose, Started};
-use self::pull::{Job, JobKind};
+use self::job::{Job, JobKind};
 use self::push::Pending;
 use self::recovery::Recovery;
 use self::verify::Verification;
-use super::core::{ChallengeOutcome, Core, ReplicaChallenge};
+use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
 use super::io::{About, StreamId, WinsEvent, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
 use super::record::{NameRecord, Owner};
-use crate::base::{Now, Outbox, SimDuration, SimTime, earliest};
+use crate::base::{SimDuration, SimTime, earliest};
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
     Body, Message, PORT, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
@@ -108,13 +110,6 @@ pub struct Replication {
     handles_given: u32,
 }
 
-/// What every step needs.
-struct Ctx<'a> {
-    core: &'a mut Core,
-    now: Now,
-    out: &'a mut Outbox<WinsOutput>,
-}
-
 impl Ctx<'_> {
     fn send(&mut self, stream: StreamId, message: &Message) {
         let bytes = self.out.write(|buf| message.encode(buf));
@@ -168,12 +163,11 @@ impl Replication {
     }
 
     /// The service starts: pulls and notifications at start, periodic deadlines.
-    pub fn start(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        let ctx = &mut Ctx { core, now, out };
+    pub(super) fn start(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_recovery(ctx);
         self.announce(true, ctx);
         self.schedule_check(ctx);
-        self.next_cleaning = Some(now.time + ctx.core.profile.verification_interval);
+        self.next_cleaning = Some(ctx.now.time + ctx.core.profile.verification_interval);
         self.schedule_pulls(ctx);
         for index in 0..self.used(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
@@ -184,10 +178,10 @@ impl Replication {
     }
 
     /// The service stops: connections are closed without further words, as Windows does.
-    pub fn stop(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        self.announce(false, &mut Ctx { core, now, out });
+    pub(super) fn stop(&mut self, ctx: &mut Ctx<'_>) {
+        self.announce(false, ctx);
         for &stream in self.associations.keys() {
-            out.push(WinsOutput::StreamClose { stream });
+            ctx.out.push(WinsOutput::StreamClose { stream });
         }
         let mut partners = std::mem::take(&mut self.partners);
         partners.retain(|partner| !self.found.contains(&partner.address));
@@ -196,73 +190,29 @@ impl Replication {
     }
 
     /// A peer connected.
-    pub fn stream_opened(
-        &mut self,
-        core: &mut Core,
-        stream: StreamId,
-        peer: Ipv4Addr,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    pub(super) fn stream_opened(&mut self, stream: StreamId, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
         if self.associations.len() >= ASSOCIATIONS_MAX {
-            core.log_about(WinsEvent::ConnectionAborted, About::peer(peer), out);
-            return out.push(WinsOutput::StreamClose { stream });
+            ctx.log_about(WinsEvent::ConnectionAborted, About::peer(peer));
+            return ctx.out.push(WinsOutput::StreamClose { stream });
         }
-        let (handle, deadline) = (self.new_handle(), now.time + REQUEST_TIMEOUT);
+        let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
         let served = Association::new(stream, peer, Purpose::Serve, handle, deadline);
         self.associations.insert(stream, served);
     }
 
     /// A stream we opened is connected.
-    pub fn stream_connected(
-        &mut self,
-        core: &mut Core,
-        stream: StreamId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let ctx = &mut Ctx { core, now, out };
+    pub(super) fn stream_connected(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(association) = self.associations.get_mut(&stream) else {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         };
         association.state = AssociationState::Starting;
-        association.deadline = Some(now.time + REQUEST_TIMEOUT);
+        association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
         let request = Message::start_request(association.handle, ctx.minor());
         ctx.send(stream, &request);
     }
 
-    /// A stream we opened could not be connected.
-    pub fn stream_refused(
-        &mut self,
-        core: &mut Core,
-        stream: StreamId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        self.lose(stream, &mut Ctx { core, now, out });
-    }
-
-    /// A stream ended.
-    pub fn stream_closed(
-        &mut self,
-        core: &mut Core,
-        stream: StreamId,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        self.lose(stream, &mut Ctx { core, now, out });
-    }
-
     /// Bytes arrived.
-    pub fn stream_data(
-        &mut self,
-        core: &mut Core,
-        stream: StreamId,
-        bytes: &[u8],
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let ctx = &mut Ctx { core, now, out };
+    pub(super) fn stream_data(&mut self, stream: StreamId, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.reader.feed(bytes);
         }
@@ -275,8 +225,7 @@ impl Replication {
                     Err(_) => return self.abort(stream, ctx),
                 },
                 Err(_) => {
-                    let about = About::peer(association.peer);
-                    ctx.core.log_about(WinsEvent::MessageTooLong, about, ctx.out);
+                    ctx.log_about(WinsEvent::MessageTooLong, About::peer(association.peer));
                     return self.abort(stream, ctx);
                 }
             }
@@ -284,15 +233,8 @@ impl Replication {
     }
 
     /// The administrator wants a pull, from one partner or all.
-    pub fn pull_now(
-        &mut self,
-        core: &mut Core,
-        partner: Option<Ipv4Addr>,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let ctx = &mut Ctx { core, now, out };
-        ctx.core.counters.last.replication_admin = Some(now.wall);
+    pub(super) fn pull_now(&mut self, partner: Option<Ipv4Addr>, ctx: &mut Ctx<'_>) {
+        ctx.core.counters.last.replication_admin = Some(ctx.now.wall);
         let wanted = |p: &&Partner| p.pull.is_some() && partner.is_none_or(|one| one == p.address);
         let from = self.partners.iter().filter(wanted).map(|p| p.address).collect();
         self.enqueue_standard(from);
@@ -301,15 +243,12 @@ impl Replication {
 
     /// The administrator wants a notification, to one partner or all. With propagation only our own
     /// versions are announced (MS-WINSRA 3.3.5.1).
-    pub fn push_now(
+    pub(super) fn push_now(
         &mut self,
-        core: &mut Core,
         partner: Option<Ipv4Addr>,
         propagate: bool,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
+        ctx: &mut Ctx<'_>,
     ) {
-        let ctx = &mut Ctx { core, now, out };
         for index in 0..self.used(ctx) {
             let address = self.partners[index].address;
             if self.partners[index].push.is_some() && partner.is_none_or(|one| one == address) {
@@ -324,14 +263,7 @@ impl Replication {
 
     /// The partners were changed. Associations with those who are no partners any more end; a pull follows
     /// from those that ask for one at start (Q135922).
-    pub fn set_partners(
-        &mut self,
-        core: &mut Core,
-        partners: Vec<Partner>,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
-        let ctx = &mut Ctx { core, now, out };
+    pub(super) fn set_partners(&mut self, partners: Vec<Partner>, ctx: &mut Ctx<'_>) {
         self.states = partners.iter().map(|_| PartnerState::default()).collect();
         self.partners = partners;
         self.found.clear();
@@ -346,56 +278,52 @@ impl Replication {
     }
 
     /// A challenge asked for by way of [`Core::challenges_wanted`] ended.
-    pub fn challenge_ended(
+    pub(super) fn challenge_ended(
         &mut self,
-        core: &mut Core,
         challenge: ReplicaChallenge,
         outcome: ChallengeOutcome,
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
+        ctx: &mut Ctx<'_>,
     ) {
         let incoming = challenge.incoming.clone();
-        core.decide(&incoming);
+        ctx.core.decide(&incoming);
         let owner = incoming.owner;
-        if apply::challenged(core, challenge, outcome, now, out) == apply::Applied::Later {
-            self.defer(incoming, core);
+        if apply::challenged(challenge, outcome, ctx) == apply::Applied::Later {
+            self.defer(incoming, ctx.core);
         }
-        core.settle_maximum(owner, out);
+        ctx.core.settle_maximum(owner, ctx.out);
     }
 
     /// Called after every input of the server: looks at [`Core::changes`] for push triggers and takes
     /// [`Core::verifications_wanted`].
-    pub fn after_input(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn after_input(&mut self, ctx: &mut Ctx<'_>) {
         if !self.recovery.is_idle() {
-            self.renumber(&mut Ctx { core, now, out });
+            self.renumber(ctx);
         }
-        let changes = std::mem::take(&mut core.changes);
+        let changes = std::mem::take(&mut ctx.core.changes);
         let idle = changes == Default::default() && self.deferred.is_empty();
-        if idle && core.verifications_wanted.is_empty() {
+        if idle && ctx.core.verifications_wanted.is_empty() {
             return;
         }
-        let ctx = &mut Ctx { core, now, out };
         self.push_triggers(changes, ctx);
         if !self.deferred.is_empty() && ctx.core.versions_available() > 0 {
             for record in std::mem::take(&mut self.deferred) {
                 let again = record.clone();
                 ctx.core.decide(&again);
                 let owner = again.owner;
-                if apply::apply(ctx.core, record, now, ctx.out) == apply::Applied::Later {
+                if apply::apply(record, ctx) == apply::Applied::Later {
                     self.defer(again, ctx.core);
                 }
                 ctx.core.settle_maximum(owner, ctx.out);
             }
         }
         let owners = std::mem::take(&mut ctx.core.verifications_wanted);
-        self.begin_verification(owners.into_iter().map(|request| request.owner).collect(), ctx);
+        self.begin_verification(owners, ctx);
         self.advance(ctx);
     }
 
     /// Acts on every deadline that has come.
-    pub fn on_deadline(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        let ctx = &mut Ctx { core, now, out };
-        let due = |a: &&Association| a.deadline.is_some_and(|at| at <= now.time);
+    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+        let due = |a: &&Association| a.deadline.is_some_and(|at| at <= ctx.now.time);
         let silent: Vec<StreamId> =
             self.associations.values().filter(due).map(|a| a.stream).collect();
         for stream in silent {
@@ -403,10 +331,10 @@ impl Replication {
         }
         self.pulls_by_interval(ctx);
         self.check_by_schedule(ctx);
-        if self.next_announcement.is_some_and(|at| at <= now.time) {
+        if self.next_announcement.is_some_and(|at| at <= ctx.now.time) {
             self.announce(true, ctx);
         }
-        if self.next_cleaning.is_some_and(|at| at <= now.time) {
+        if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
             self.forget_unused_owners(ctx);
         }
         self.advance(ctx);
@@ -435,8 +363,6 @@ impl Replication {
         for owner in unused {
             if ctx.core.forget_owner(owner, ctx.out) {
                 self.sources.remove(&owner);
-                let about = About::peer(owner.address());
-                ctx.core.log_about(WinsEvent::OwnerRemoved, about, ctx.out);
             }
         }
     }
@@ -447,22 +373,15 @@ impl Replication {
     }
 
     /// An administrator wants a consistency check of all owners, without a limit.
-    pub fn check_now(&mut self, core: &mut Core, now: Now, out: &mut Outbox<WinsOutput>) {
-        let ctx = &mut Ctx { core, now, out };
+    pub(super) fn check_now(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_check(None, ctx);
         self.advance(ctx);
     }
 
     /// A datagram came to UDP port 42. What is no announcement is ignored.
-    pub fn discovered(
-        &mut self,
-        core: &mut Core,
-        bytes: &[u8],
-        now: Now,
-        out: &mut Outbox<WinsOutput>,
-    ) {
+    pub(super) fn discovered(&mut self, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Ok(announcement) = Announcement::decode(bytes) {
-            self.announced(&announcement, &mut Ctx { core, now, out });
+            self.announced(&announcement, ctx);
         }
     }
 
@@ -501,7 +420,7 @@ impl Replication {
             // Windows 2000 takes it for a name query about nothing.
             return match ctx.core.profile.answers_strange_messages {
                 true => ctx.send(stream, &strange_answer()),
-                false => ctx.core.log_about(WinsEvent::NotWinsMessage, about, ctx.out),
+                false => ctx.log_about(WinsEvent::NotWinsMessage, about),
             };
         }
         match association.start(&message, ctx.minor()) {
@@ -518,7 +437,7 @@ impl Replication {
         match message.body {
             Body::Stop(reason) => {
                 if reason != StopReason::Normal {
-                    ctx.core.log_about(WinsEvent::ConnectionAborted, about, ctx.out);
+                    ctx.log_about(WinsEvent::ConnectionAborted, about);
                 }
                 ctx.out.push(WinsOutput::StreamClose { stream });
                 self.lose(stream, ctx);
@@ -585,7 +504,7 @@ impl Replication {
     }
 
     /// An association is gone: whoever waited for it learns of it.
-    fn lose(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+    pub(super) fn lose(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
         if lost.purpose != Purpose::Serve && (waited || !lost.is_open()) {

@@ -10,143 +10,20 @@
 //! pull. An association that had worked before and is lost at its next use is opened once more, since its
 //! peer may only have been restarted.
 
-use super::apply::{Applied, apply, drop_unwanted_members, from_wire};
-use super::serve::{RESPONSE_RECORDS_MAX, in_scope};
+use super::apply::{Applied, admitted, apply, from_wire};
+use super::job::{Fetch, Job, JobKind, Waiting};
+use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
 use super::{Ctx, Purpose, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
-use crate::wins::record::{NameRecord, Owner, VersionId};
-use crate::wire::replication::{Message, Notification, OwnerRecord, ReplicaRecord};
-use std::collections::{BTreeMap, VecDeque};
+use crate::wins::record::{NameRecord, VersionId};
+use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 
 /// The longest name field, final zero included, that Windows 2000 and later take (MS-WINSRA <8>).
 pub const NAME_LEN_MAX: usize = 255;
-
-/// Why a pull happens.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum JobKind {
-    /// At start, by interval, or by the administrator.
-    Standard,
-    /// A partner said that it has news.
-    Notified { from: Ipv4Addr, propagate: bool, initiator: Ipv4Addr },
-    /// Replicas of this owner are due for verification.
-    Verify { owner: Owner },
-}
-
-/// A pull, waiting or under way.
-#[derive(Clone, Debug)]
-pub(super) struct Job {
-    pub(super) kind: JobKind,
-    /// Partners whose map is still to be asked for.
-    pub(super) to_ask: VecDeque<Ipv4Addr>,
-    /// The best offer for each owner: version, and who has it.
-    offers: BTreeMap<Owner, (VersionId, Ipv4Addr)>,
-    /// Requests to be made; none before all maps are there.
-    plan: Option<VecDeque<Fetch>>,
-    waiting: Option<Waiting>,
-    /// The notifier's own connection, when its roles are turned.
-    pub(super) turned: Option<StreamId>,
-    /// Whether a lost association was opened once more already.
-    reopened: bool,
-    answered: u32,
-    stored: u32,
-    /// Replicas compared, of a verification.
-    compared: usize,
-}
-
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Fetch {
-    pub(super) from: Ipv4Addr,
-    pub(super) owner: Owner,
-    pub(super) min: VersionId,
-    pub(super) max: VersionId,
-    /// Our own records, into an empty database.
-    pub(super) refill: bool,
-}
-
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct Waiting {
-    stream: StreamId,
-    partner: Ipv4Addr,
-    /// Whether for the association to open; otherwise for the answer to a request.
-    opening: bool,
-}
-
-impl Job {
-    pub(super) fn new(kind: JobKind, to_ask: Vec<Ipv4Addr>) -> Job {
-        Job {
-            kind,
-            to_ask: to_ask.into(),
-            offers: BTreeMap::new(),
-            plan: None,
-            waiting: None,
-            turned: None,
-            reopened: false,
-            answered: 0,
-            stored: 0,
-            compared: 0,
-        }
-    }
-
-    /// Whether this waiting pull can take the notification in: one on our own association, from the same
-    /// partner, that says the same about propagation.
-    pub(super) fn replaces(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
-        let kind = JobKind::Notified {
-            from: sender,
-            propagate: notification.propagate,
-            initiator: notification.initiator,
-        };
-        notification.persistent && self.turned.is_none() && self.kind == kind
-    }
-
-    /// Takes a map: the highest maximum of each owner counts. Among equals the owner itself is asked, since
-    /// others hold only what won its conflict there; else the first that announced it.
-    pub(super) fn offer(&mut self, from: Ipv4Addr, owners: &[OwnerRecord]) {
-        for record in owners {
-            let best = self.offers.entry(Owner(record.owner)).or_insert((VersionId::ZERO, from));
-            let itself = record.version_max == best.0.0 && record.owner == from;
-            if record.version_max > best.0.0 || itself {
-                *best = (VersionId(record.version_max), from);
-            }
-        }
-    }
-
-    /// Whether it waited for this association to open.
-    pub(super) fn opened(&mut self, stream: StreamId) -> bool {
-        let waited = self.waiting.is_some_and(|w| w.opening && w.stream == stream);
-        if waited {
-            self.waiting = None;
-        }
-        waited
-    }
-
-    /// Whether it waits for anything on this stream.
-    pub(super) fn waits_for(&self, stream: StreamId) -> bool {
-        self.waiting.is_some_and(|w| w.stream == stream)
-    }
-
-    /// Whether it waits for an answer on this stream.
-    fn awaits(&self, stream: StreamId) -> bool {
-        self.waiting.is_some_and(|w| !w.opening && w.stream == stream)
-    }
-
-    /// Whether it is a verification.
-    pub(super) fn verifies(&self) -> bool {
-        matches!(self.kind, JobKind::Verify { .. })
-    }
-
-    /// Asks this partner for nothing any more.
-    pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
-        self.waiting = None;
-        self.to_ask.retain(|&asked| asked != partner);
-        self.offers.retain(|_, offer| offer.1 != partner || self.plan.is_some());
-        if let Some(plan) = &mut self.plan {
-            plan.retain(|fetch| fetch.from != partner);
-        }
-    }
-}
 
 impl Replication {
     /// Goes on with the pull under way, or begins the next, until one has to wait.
@@ -318,7 +195,7 @@ impl Replication {
         let scope = ctx.scope(partner);
         let about = About::peer(fetch.from);
         if records.is_empty() {
-            ctx.core.log_about(WinsEvent::NoRecordsInRange, about, ctx.out);
+            ctx.log_about(WinsEvent::NoRecordsInRange, about);
         } else {
             ctx.core.log_detail(WinsEvent::RecordsPulled, about, ctx.out);
         }
@@ -326,7 +203,7 @@ impl Replication {
             self.sources.insert(fetch.owner, fetch.from);
         }
         let (from, count) = (fetch.from, records.len() as u32);
-        ctx.core.observe(Observation::Pulled { from, owner: fetch.owner, records: count }, ctx.out);
+        ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
         if fetch.refill {
             let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
             let stored = self.take_own(fetch, upto, records, scope, ctx);
@@ -338,20 +215,14 @@ impl Replication {
         let mut stored = 0;
         let mut stopped = false;
         for wire in records {
-            let record = from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall);
-            let Some(mut record) = record.filter(|record| in_scope(scope, record)) else {
-                continue;
-            };
-            if !drop_unwanted_members(ctx.core, &mut record) {
-                continue;
-            }
+            let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
             let again = record.clone();
-            match apply(ctx.core, record, ctx.now, ctx.out) {
+            match apply(record, ctx) {
                 Applied::Stored => stored += 1,
                 Applied::Later => self.defer(again, ctx.core),
                 Applied::Refused if ctx.core.profile.bad_replica_stops_pull => {
                     let about = About::name(wire.name, fetch.from);
-                    ctx.core.log_about(WinsEvent::GroupReplicaFailed, about, ctx.out);
+                    ctx.log_about(WinsEvent::GroupReplicaFailed, about);
                     stopped = true;
                     break;
                 }
@@ -366,7 +237,7 @@ impl Replication {
         }
         ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
         let (owner, version) = (fetch.owner, fetch.max);
-        ctx.core.observe(Observation::CaughtUp { owner, version }, ctx.out);
+        ctx.observe(Observation::CaughtUp { owner, version });
     }
 
     /// A response as long as responses get may have left records out: asks for the rest. Returns the last
@@ -424,8 +295,7 @@ impl Replication {
             JobKind::Notified { .. } => {}
             JobKind::Verify { owner } => {
                 if job.answered == 0 && ctx.core.names.maximum(owner) > VersionId::ZERO {
-                    let about = About::peer(owner.address());
-                    ctx.core.log_about(WinsEvent::NotVerified, about, ctx.out);
+                    ctx.log_about(WinsEvent::NotVerified, About::peer(owner.address()));
                 }
                 self.owner_verified(owner, job.compared, ctx);
             }
@@ -478,7 +348,7 @@ impl Replication {
         if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
             state.rest = REST_INTERVALS;
-            ctx.core.log_about(WinsEvent::PullFailed, About::peer(partner), ctx.out);
+            ctx.log_about(WinsEvent::PullFailed, About::peer(partner));
         }
     }
 }

@@ -90,8 +90,10 @@ impl Replication {
         let state = &mut self.states[index];
         let recent = |&&at: &&crate::base::SimTime| ctx.now.time.since(at) <= FAILURES_WINDOW;
         if state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
-            let about = About::peer(self.partners[index].address);
-            return ctx.core.log_about(WinsEvent::NotificationSkipped, about, ctx.out);
+            return ctx.log_about(
+                WinsEvent::NotificationSkipped,
+                About::peer(self.partners[index].address),
+            );
         }
         // One that is waiting already and propagates says more; the newest initiator is the newest news.
         let passes_on = state.pending.is_some_and(|waiting| waiting.propagate);
@@ -129,7 +131,7 @@ impl Replication {
         let persistent = usable.purpose == Purpose::Pull;
         let (stream, handle) = (usable.stream, usable.peer_handle);
         let Pending { propagate, .. } = pending;
-        ctx.core.observe(Observation::Notified { partner: peer, propagate }, ctx.out);
+        ctx.observe(Observation::Notified { partner: peer, propagate });
         let message = Message::notification(handle, Self::notification(pending, persistent, ctx));
         ctx.send(stream, &message);
         self.states[index].pending = None;

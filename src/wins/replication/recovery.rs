@@ -7,12 +7,10 @@
 //! Records entered before a partner told how far our versions had come stand under versions that it holds
 //! already for something else. They get new ones, or no partner would ever ask for them.
 
-use super::apply::{as_own, drop_unwanted_members, from_wire};
-use super::pull::{Fetch, Job, JobKind};
-use super::serve::in_scope;
+use super::apply::{admitted, as_own};
+use super::job::{Fetch, Job, JobKind};
 use super::{Ctx, Replication};
 use crate::wins::io::About;
-use crate::wins::members::MEMBERS_MAX;
 use crate::wins::partners::ReplicationScope;
 use crate::wins::record::{NameKind, NameRecord, Owner, VersionId};
 use crate::wire::replication::{OwnerRecord, ReplicaRecord};
@@ -129,13 +127,7 @@ impl Replication {
         let mut behind = self.entered_since(first, upto, ctx);
         let mut stored = 0;
         for wire in records {
-            let record = from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall);
-            let Some(mut record) = record.filter(|record| in_scope(scope, record)) else {
-                continue;
-            };
-            if !drop_unwanted_members(ctx.core, &mut record) {
-                continue;
-            }
+            let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
             let key = (record.name, record.scope.clone());
             let record = as_own(record, ctx.core, ctx.now);
             match ctx.core.names.get(&key.0, &key.1) {
@@ -198,11 +190,7 @@ fn joined(ours: &NameRecord, lost: NameRecord, ctx: &Ctx<'_>) -> Option<NameReco
     if both == [NameKind::InternetGroup; 2] && ours.is_active() {
         let mut all = if lost.is_static() { lost.clone() } else { ours.clone() };
         let other = if lost.is_static() { ours } else { &lost };
-        for member in other.members.as_slice() {
-            if !all.has_address(member.address) && all.members.len() < MEMBERS_MAX {
-                all.members.push(*member);
-            }
-        }
+        all.members.join(&other.members);
         return (all.members.len() > ours.members.len() || lost.is_static()).then_some(all);
     }
     // The server's own name stays (Q226497).

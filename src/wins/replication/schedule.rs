@@ -48,8 +48,7 @@ impl Replication {
                 at_start.push(partner.address);
             }
             if pull.first_at.is_none() && ctx.core.profile.blank_start_time_is_error {
-                let about = About::peer(partner.address);
-                ctx.core.log_about(WinsEvent::BadStartTime, about, ctx.out);
+                ctx.log_about(WinsEvent::BadStartTime, About::peer(partner.address));
             }
             let wait = first_pull(pull, &ctx.core.profile, time_of_day);
             state.next_pull = wait.map(|wait| ctx.now.time + wait);

@@ -3,25 +3,16 @@
 //! Strangers are refused unless the profile says otherwise (`RplOnlyWCnfPnrs`). A configured partner may
 //! pull whichever way it is configured; a server that is not configured at all is turned away (Q137849).
 
-use super::apply::to_wire;
+use super::apply::{in_scope, to_wire};
 use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
-use crate::wins::partners::ReplicationScope;
-use crate::wins::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
-use crate::wire::Suffix;
+use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
 
 /// Records in one response; a puller that gets as many asks again for the rest. Keeps a message below the
 /// longest one that is accepted, whatever the records.
 pub const RESPONSE_RECORDS_MAX: usize = 30_000;
-
-/// Whether a record travels under this scope (Q251221).
-pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
-    scope == ReplicationScope::All
-        || record.name.suffix() == Suffix::DOMAIN_MASTER
-        || record.kind == NameKind::InternetGroup
-}
 
 impl Replication {
     /// The map as announced: every owner known, with its highest version.
@@ -37,7 +28,7 @@ impl Replication {
         if self.partner(peer).is_some() || !ctx.core.profile.only_configured_partners {
             return Some(peer);
         }
-        ctx.core.log_about(event, About::peer(peer), ctx.out);
+        ctx.log_about(event, About::peer(peer));
         self.abort(stream, ctx);
         None
     }
@@ -84,7 +75,7 @@ impl Replication {
         let handle = self.associations[&stream].peer_handle;
         let records: Vec<_> = records.collect();
         if records.is_empty() {
-            ctx.core.log_about(WinsEvent::RangeEmpty, About::peer(peer), ctx.out);
+            ctx.log_about(WinsEvent::RangeEmpty, About::peer(peer));
             if ctx.core.profile.empty_range_is_error {
                 return self.abort(stream, ctx);
             }

@@ -9,7 +9,7 @@
 //! The server to ask is the owner if we pull from it anyway; else the owner itself all the same, or with
 //! `UseRplPnrs` a server we do pull from. Windows picks that one at random; here they take turns.
 
-use super::pull::Fetch;
+use super::job::Fetch;
 use super::{Ctx, Job, JobKind, Replication};
 use crate::base::{SimDuration, SimTime};
 use crate::wins::io::{About, WinsEvent};
@@ -162,16 +162,6 @@ impl Replication {
     }
 }
 
-/// What becomes of one replica here.
-enum Verdict<'a> {
-    /// The owner holds the same: a new stamp.
-    True(&'a NameRecord),
-    /// The owner holds another version: it is stored instead.
-    Changed(&'a NameRecord),
-    /// The owner does not hold it: deleted. What it holds under that version is stored.
-    Gone(Option<&'a NameRecord>),
-}
-
 /// Compares the active replicas of `owner` within the versions with what it holds there, static ones only
 /// when
 /// told. Returns how many.
@@ -192,13 +182,9 @@ pub(super) fn compare(
         ctx.core.names.of_owner(owner, versions).filter(due).cloned().collect();
     let count = local.len();
     for record in local {
-        let verdict = match by_name.get(&(record.name, &record.scope)) {
-            Some(&found) if found.version == record.version => Verdict::True(found),
-            Some(&found) => Verdict::Changed(found),
-            None => Verdict::Gone(by_version.get(&record.version).copied()),
-        };
-        match verdict {
-            Verdict::True(found) => {
+        match by_name.get(&(record.name, &record.scope)) {
+            // The owner holds the same: a new stamp.
+            Some(found) if found.version == record.version => {
                 let mut kept = NameRecord { stamp: found.stamp, ..record };
                 // Q187555: a version of ours under the owner's name; the owner seems to be behind.
                 if ctx.core.profile.checks_renumber
@@ -208,13 +194,15 @@ pub(super) fn compare(
                 }
                 ctx.core.put(kept, ctx.out);
             }
-            Verdict::Changed(found) => ctx.core.put(found.clone(), ctx.out),
-            Verdict::Gone(other) => {
+            // It holds another version, which is stored instead.
+            Some(&found) => ctx.core.put(found.clone(), ctx.out),
+            // It does not hold it: deleted. What it holds under that version is stored.
+            None => {
                 ctx.core.delete(&record.name, &record.scope, ctx.out);
-                if let Some(other) = other {
+                if let Some(&other) = by_version.get(&record.version) {
                     let about = About::name(record.name, record.owner.address());
-                    ctx.core.log_about(WinsEvent::SameVersionOtherName, about, ctx.out);
-                    super::apply::apply(ctx.core, other.clone(), ctx.now, ctx.out);
+                    ctx.log_about(WinsEvent::SameVersionOtherName, about);
+                    super::apply::apply(other.clone(), ctx);
                 }
             }
         }

@@ -6,9 +6,11 @@ mod challenges;
 mod documented_bugs;
 mod operators;
 mod peers;
+mod played_partners;
 mod queries;
 mod registrations;
 mod releases;
+mod replication_rules;
 mod scavenging;
 mod service;
 mod service_life;
@@ -22,6 +24,7 @@ use crate::wire::name_service::compose::{self, Claim, Responder};
 use crate::wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, peek,
 };
+use crate::wire::replication::Message;
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -30,8 +33,11 @@ const OWN: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 1);
 /// Another server.
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 2);
 
+/// What its clock shows at the start.
+pub(super) const WALL: WallTime = WallTime(1_000_000_000_000_000);
+
 /// A client's address.
-fn host(n: u8) -> Ipv4Addr {
+pub(super) fn host(n: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, n)
 }
 
@@ -59,26 +65,31 @@ struct Sent {
     after_commit: bool,
 }
 
-struct Bench {
-    server: WinsServer,
-    now: Now,
-    out: Outbox<WinsOutput>,
+pub(super) struct Bench {
+    pub(super) server: WinsServer,
+    pub(super) now: Now,
+    pub(super) out: Outbox<WinsOutput>,
     sent: Vec<Sent>,
     seen: Vec<Observation>,
     stored: Vec<StoreOp>,
     backups: Vec<(SimTime, BackupReason)>,
     connects: Vec<(SimTime, StreamId, Ipv4Addr)>,
-    streamed: Vec<(StreamId, Vec<u8>)>,
+    streamed: Vec<(StreamId, Message)>,
+    multicast: Vec<(SimTime, u8, Vec<u8>)>,
+    /// Connections that peers have opened.
+    accepted: u32,
+    /// Connections the server opened, with the handles it gave out on them.
+    opened: Vec<played_partners::Conn>,
     closed: Vec<StreamId>,
     tickets: u64,
     /// Whether the disk makes everything durable at once.
-    disk_works: bool,
+    pub(super) disk_works: bool,
     last_id: u16,
 }
 
 impl Bench {
     /// A started server whose disk works.
-    fn new(profile: WinsProfile) -> Bench {
+    pub(super) fn new(profile: WinsProfile) -> Bench {
         let mut bench = Bench::stopped(profile);
         bench.give(WinsInput::Start);
         bench
@@ -89,7 +100,7 @@ impl Bench {
         Bench {
             server: WinsServer::new(config, Streams::new(1).stream("host/wins/wins")),
             // The host's clock is not the run's clock.
-            now: Now { time: SimTime(0), wall: WallTime(1_000_000_000_000_000) },
+            now: Now { time: SimTime(0), wall: WALL },
             out: Outbox::default(),
             sent: Vec::new(),
             seen: Vec::new(),
@@ -97,6 +108,9 @@ impl Bench {
             backups: Vec::new(),
             connects: Vec::new(),
             streamed: Vec::new(),
+            multicast: Vec::new(),
+            accepted: 0,
+            opened: Vec::new(),
             closed: Vec::new(),
             tickets: 0,
             disk_works: true,
@@ -109,7 +123,7 @@ impl Bench {
         self.collect();
     }
 
-    fn collect(&mut self) {
+    pub(super) fn collect(&mut self) {
         let mut out = std::mem::take(&mut self.out);
         let before = self.tickets;
         for item in out.items.drain(..).collect::<Vec<_>>() {
@@ -119,7 +133,10 @@ impl Bench {
                     self.sent.push(Sent { time: self.now.time, to, bytes, after_commit });
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
-                    self.streamed.push((stream, out.bytes(bytes).to_vec()));
+                    self.streamed.push((stream, Message::decode(out.bytes(bytes)).unwrap()));
+                }
+                WinsOutput::Multicast { ttl, bytes, .. } => {
+                    self.multicast.push((self.now.time, ttl, out.bytes(bytes).to_vec()));
                 }
                 WinsOutput::StreamClose { stream } => self.closed.push(stream),
                 WinsOutput::Connect { stream, to } => {
@@ -133,7 +150,8 @@ impl Bench {
                     if let StoreOp::Put { record } = op {
                         // What is stored is what the table holds.
                         let stored = NameRecord::decode(out.bytes(record)).unwrap();
-                        assert_eq!(NameRecord::key_len(out.bytes(record)), Some(17));
+                        let key_len = 17 + stored.scope.as_bytes().len();
+                        assert_eq!(NameRecord::key_len(out.bytes(record)), Some(key_len));
                         assert!(stored.members.len() <= MEMBERS_MAX);
                     }
                 }
@@ -252,7 +270,7 @@ impl Bench {
         Some((group, entries.iter().map(|entry| entry.address).collect()))
     }
 
-    fn get(&self, text: &str) -> Option<&NameRecord> {
+    pub(super) fn get(&self, text: &str) -> Option<&NameRecord> {
         self.server.core().names.get(&name(text), &ScopeId::none())
     }
 
@@ -343,7 +361,7 @@ impl Bench {
         self.server.core().own_maximum()
     }
 
-    fn saw(&self, event: WinsEvent) -> bool {
+    pub(super) fn saw(&self, event: WinsEvent) -> bool {
         self.seen.iter().any(|seen| matches!(seen, Observation::Logged(e, _) if *e == event))
     }
 }

@@ -37,7 +37,7 @@ fn say(bench: &mut Bench, message: &Message) -> Vec<Message> {
     message.encode(&mut bytes);
     bench.give(WinsInput::StreamData { stream: STREAM, bytes: &bytes });
     let sent = bench.streamed[before..].iter().filter(|(stream, _)| *stream == STREAM);
-    sent.map(|(_, bytes)| Message::decode(bytes).unwrap()).collect()
+    sent.map(|(_, message)| message.clone()).collect()
 }
 
 /// Opens the association and returns the server's handle.
@@ -289,13 +289,10 @@ fn replicas_are_compared_with_what_their_owner_holds() {
         message.encode(&mut bytes);
         let before = bench.streamed.len();
         bench.give(WinsInput::StreamData { stream, bytes: &bytes });
-        bench.streamed[before..]
-            .iter()
-            .map(|(_, b)| Message::decode(b).unwrap())
-            .collect::<Vec<_>>()
+        bench.streamed[before..].iter().map(|(_, message)| message.clone()).collect::<Vec<_>>()
     };
     bench.give(WinsInput::StreamConnected { stream });
-    let start = Message::decode(&bench.streamed.last().unwrap().1).unwrap();
+    let start = bench.streamed.last().unwrap().1.clone();
     let Body::StartRequest(Start { sender_handle, .. }) = start.body else { panic!("{start:?}") };
     let asked = tell(&mut bench, Message::start_response(sender_handle, HANDLE, 5));
     let Body::RecordsRequest(wanted) = asked[0].body else { panic!("{asked:?}") };

@@ -163,36 +163,39 @@ impl ReplicationReader<'_> {
 
     fn replication(&mut self) -> Result<Body, ReplicationError> {
         let opcode = self.u32()?;
+        let owners = |reader: &mut Self| reader.list(OwnerRecord::LEN, Self::owner);
         Ok(match opcode {
             MAP_REQUEST => Body::MapRequest,
-            MAP_RESPONSE => Body::MapResponse { owners: self.owners()?, reserved: self.u32()? },
+            MAP_RESPONSE => Body::MapResponse { owners: owners(self)?, reserved: self.u32()? },
             RECORDS_REQUEST => Body::RecordsRequest(self.owner()?),
-            RECORDS_RESPONSE => Body::RecordsResponse(self.records()?),
+            RECORDS_RESPONSE => {
+                Body::RecordsResponse(self.list(ReplicaRecord::LEN_MIN, ReplicaRecord::decode)?)
+            }
             NOTIFICATION
             | NOTIFICATION_PROPAGATE
             | NOTIFICATION_PERSISTENT
             | NOTIFICATION_PERSISTENT_PROPAGATE => Body::Notification(Notification {
                 propagate: opcode & 1 != 0,
                 persistent: opcode >= NOTIFICATION_PERSISTENT,
-                owners: self.owners()?,
+                owners: owners(self)?,
                 initiator: self.ipv4()?,
             }),
             _ => Body::UnknownOpcode { opcode, bytes: self.rest().to_vec() },
         })
     }
 
-    /// A claimed count reserves no more memory than the bytes at hand can fill.
-    fn capacity(&self, count: u32, len_min: usize) -> usize {
-        (count as usize).min(self.left() / len_min)
-    }
-
-    fn owners(&mut self) -> Result<Vec<OwnerRecord>, ReplicationError> {
-        let count = self.u32()?;
-        let mut owners = Vec::with_capacity(self.capacity(count, OwnerRecord::LEN));
+    /// A count, and so many entries. A claimed count reserves no more memory than the bytes at hand can fill.
+    fn list<T>(
+        &mut self,
+        len_min: usize,
+        entry: impl Fn(&mut Self) -> Result<T, ReplicationError>,
+    ) -> Result<Vec<T>, ReplicationError> {
+        let count = self.u32()? as usize;
+        let mut list = Vec::with_capacity(count.min(self.left() / len_min));
         for _ in 0..count {
-            owners.push(self.owner()?);
+            list.push(entry(self)?);
         }
-        Ok(owners)
+        Ok(list)
     }
 
     fn owner(&mut self) -> Result<OwnerRecord, ReplicationError> {
@@ -202,14 +205,5 @@ impl ReplicationReader<'_> {
             version_min: self.u64()?,
             reserved: self.u32()?,
         })
-    }
-
-    fn records(&mut self) -> Result<Vec<ReplicaRecord>, ReplicationError> {
-        let count = self.u32()?;
-        let mut records = Vec::with_capacity(self.capacity(count, ReplicaRecord::LEN_MIN));
-        for _ in 0..count {
-            records.push(ReplicaRecord::decode(self)?);
-        }
-        Ok(records)
     }
 }

@@ -253,12 +253,7 @@ impl ReplicaState {
 
     /// Its two bits.
     pub const fn bits(self) -> u8 {
-        match self {
-            ReplicaState::Active => 0,
-            ReplicaState::Released => 1,
-            ReplicaState::Tombstone => 2,
-            ReplicaState::Reserved => 3,
-        }
+        self as u8
     }
 }
 

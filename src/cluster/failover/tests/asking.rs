@@ -1,6 +1,6 @@
 //! What administrators ask for, and what the database changes meanwhile.
 
-use super::lab::Lab;
+use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config, resource};
 use crate::base::SimDuration;
 use crate::cluster::{
@@ -11,8 +11,8 @@ use crate::cluster::{
 const SECOND: SimDuration = SimDuration::from_secs(1);
 const CLUSTER_GROUP: GroupId = GroupId(0);
 
-fn cluster(nodes: u8) -> Lab {
-    Lab::new(config(nodes, ClusterProfile::w2k(2)))
+fn cluster(nodes: u8) -> FailoverLab {
+    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
 }
 
 fn to(node: u8) -> Control {
@@ -56,7 +56,7 @@ fn refusals_have_their_windows_numbers() {
 #[test]
 fn while_a_group_moves_it_is_not_available() {
     for (profile, error) in [(ClusterProfile::w2k(2), 5012), (ClusterProfile::w2k3(0), 5908)] {
-        let mut lab = Lab::new(config(2, profile));
+        let mut lab = FailoverLab::new(config(2, profile));
         lab.offline_takes.insert(TOP, SimDuration::from_secs(30));
         let owner = lab.owner(G).unwrap();
         let other = if owner == A { 2 } else { 1 };
@@ -78,7 +78,7 @@ fn wishes_take_dependencies_and_dependents_along_and_outlive_their_node() {
     let mut lab = cluster(2);
     assert_eq!(lab.ask(B, Control::OfflineResource(MIDDLE)), Ok(()));
     lab.run(SECOND);
-    let states = |lab: &Lab| [DISK, MIDDLE, TOP].map(|id| lab.state(id));
+    let states = |lab: &FailoverLab| [DISK, MIDDLE, TOP].map(|id| lab.state(id));
     let (on, off) = (ResourceState::Online, ResourceState::Offline);
     assert_eq!(states(&lab), [on, off, off]);
     lab.crash(A);
@@ -118,7 +118,7 @@ fn an_administrator_fails_a_resource_and_brings_a_failed_one_back() {
 fn a_threshold_of_zero_and_initiate_failure_move_a_group_at_once() {
     let mut config = config(2, ClusterProfile::w2k(2));
     config.resources[4].restart_threshold = Some(0);
-    let mut lab = Lab::new(config);
+    let mut lab = FailoverLab::new(config);
     assert_eq!(lab.ask(A, Control::FailResource(TOP)), Ok(()));
     lab.run(SECOND);
     assert_eq!(lab.owner(G), Some(B));
@@ -128,7 +128,7 @@ fn a_threshold_of_zero_and_initiate_failure_move_a_group_at_once() {
 fn one_resource_pins_its_group() {
     let mut config = config(2, ClusterProfile::w2k(2));
     config.resources[4].possible_owners = vec![A];
-    let mut lab = Lab::new(config);
+    let mut lab = FailoverLab::new(config);
     assert_eq!(lab.ask(A, to(2)), Err(5071));
     lab.crash(A);
     lab.run(SimDuration::from_secs(10));
@@ -183,7 +183,7 @@ fn new_resources_appear_offline_and_deleted_ones_vanish() {
     let (id, changes) = lab.nodes[&A].database.create_resource(&new, &lab.config).unwrap();
     lab.propose(B, Update::Database(changes));
     lab.run(SECOND);
-    lab.config.resources.push(new);
+    lab.configure().resources.push(new);
     assert_eq!(lab.state(id), ResourceState::Offline);
     assert_eq!(lab.ask(B, Control::OnlineResource(id)), Ok(()));
     lab.run(SECOND);
@@ -193,7 +193,7 @@ fn new_resources_appear_offline_and_deleted_ones_vanish() {
     let changes = lab.nodes[&A].database.delete_resource(id).unwrap();
     lab.propose(B, Update::Database(changes));
     lab.run(SECOND);
-    lab.config.resources.pop();
+    lab.configure().resources.pop();
     assert_eq!(
         lab.calls.iter().map(|c| (c.2, c.3)).collect::<Vec<_>>(),
         [(id, ResourceCall::Terminate)]
@@ -208,7 +208,7 @@ fn a_new_group_is_claimed_by_one_node() {
     let mut new = GroupConfig::new("new");
     new.preferred_owners = vec![C];
     let (id, changes) = lab.nodes[&A].database.create_group(&new);
-    lab.config.groups.push(new);
+    lab.configure().groups.push(new);
     let before = lab.updates;
     lab.propose(A, Update::Database(changes));
     lab.run(SimDuration::from_mins(1));

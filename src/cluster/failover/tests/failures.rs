@@ -1,8 +1,9 @@
 //! Polls, time-outs, restarts, thresholds, monitors and limits.
 
-use super::lab::Lab;
+use super::around::FailoverLab;
 use super::setup::{A, B, G, MIDDLE, TOP, config, resource};
 use crate::base::{SimDuration, SimTime, Streams};
+use crate::cluster::tests::lab::secs;
 use crate::cluster::{
     ClusterConfig, ClusterProfile, Control, DiskId, FailureCause, GroupConfig, NodeId,
     ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind, ResourceState,
@@ -14,12 +15,8 @@ fn profile() -> ClusterProfile {
     ClusterProfile::w2k(2)
 }
 
-fn two() -> Lab {
-    Lab::new(config(2, profile()))
-}
-
-fn secs(seconds: u64) -> SimDuration {
-    SimDuration::from_secs(seconds)
+fn two() -> FailoverLab {
+    FailoverLab::new(config(2, profile()))
 }
 
 fn health(looks_alive: bool, is_alive: bool) -> ResourceEvent {
@@ -27,7 +24,7 @@ fn health(looks_alive: bool, is_alive: bool) -> ResourceEvent {
 }
 
 /// When the resource was called so for the last time.
-fn called(lab: &Lab, id: ResourceId, call: ResourceCall) -> Option<SimTime> {
+fn called(lab: &FailoverLab, id: ResourceId, call: ResourceCall) -> Option<SimTime> {
     lab.calls.iter().rev().find(|c| c.2 == id && c.3 == call).map(|c| c.0)
 }
 
@@ -37,7 +34,7 @@ fn an_idle_cluster_of_a_hundred_resources_waits_for_nothing() {
     config.groups.extend((2..12).map(|_| GroupConfig::new("g")));
     let more = (0..95u16).map(|n| resource(&format!("r{n}"), 2 + n % 10, &[]));
     config.resources.extend(more);
-    let lab = Lab::new(config);
+    let lab = FailoverLab::new(config);
     assert!(lab.all_online());
     for node in lab.nodes.values() {
         assert_eq!(node.failover.next_deadline(), None);
@@ -99,10 +96,10 @@ fn the_pending_time_out_is_the_longest_silence() {
     assert_eq!((lab.owner(G), lab.state(MIDDLE)), (Some(B), ResourceState::Online));
 }
 
-fn with_action(action: RestartAction) -> Lab {
+fn with_action(action: RestartAction) -> FailoverLab {
     let mut config = config(2, profile());
     config.resources[4].restart_action = action;
-    Lab::new(config)
+    FailoverLab::new(config)
 }
 
 #[test]
@@ -117,7 +114,7 @@ fn what_is_not_restarted_stays_failed_and_what_never_affects_its_group_is_tried_
     lab.event(A, TOP, ResourceEvent::Failed);
     lab.run(SimDuration::from_mins(30));
     assert_eq!((lab.state(TOP), lab.owner(G)), (ResourceState::Failed, Some(A)));
-    let tries = |lab: &Lab| {
+    let tries = |lab: &FailoverLab| {
         let online = |c: &&(SimTime, NodeId, ResourceId, ResourceCall)| {
             c.2 == TOP && c.3 == ResourceCall::Online
         };
@@ -136,7 +133,7 @@ fn a_group_fails_over_so_often_and_then_stays() {
         let mut config = config(2, profile);
         config.groups[1].failover_threshold = Some(3);
         config.resources[4].restart_threshold = Some(0);
-        let mut lab = Lab::new(config);
+        let mut lab = FailoverLab::new(config);
         lab.fail_online.insert(TOP, 3);
         lab.event(A, TOP, ResourceEvent::Failed);
         lab.run(SimDuration::from_mins(10));
@@ -159,7 +156,7 @@ fn the_count_of_failovers_comes_along_to_a_node_that_joins() {
     let mut config = config(3, profile());
     config.groups[1].failover_threshold = Some(2);
     config.resources[4].restart_threshold = Some(0);
-    let mut lab = Lab::new(config);
+    let mut lab = FailoverLab::new(config);
     let third = NodeId(3);
     lab.crash(third);
     lab.run(secs(10));
@@ -185,7 +182,7 @@ fn a_dead_monitor_takes_its_resources_along_silently_before_sp6() {
     {
         let mut config = config(2, profile);
         config.resources[4].separate_monitor = true;
-        let mut lab = Lab::new(config);
+        let mut lab = FailoverLab::new(config);
         lab.calls.clear();
         lab.event(A, MIDDLE, ResourceEvent::MonitorDied);
         // A world that tells it of every resource in the monitor changes nothing.
@@ -214,12 +211,12 @@ fn beyond_the_limit_resources_are_refused_or_flap() {
         let mut profile = profile();
         profile.resources_max = 4;
         profile.resources_max_enforced = enforced;
-        let mut lab = Lab::new(config(1, profile));
+        let mut lab = FailoverLab::new(config(1, profile));
         assert_eq!(lab.state(TOP), ResourceState::Failed);
         let tries = lab.events(1069);
         assert_eq!(tries > 1, !enforced, "{tries} failures");
         // There is room when another one is gone.
-        lab.config.profile.resources_max = 5;
+        lab.configure().profile.resources_max = 5;
         lab.run(SimDuration::from_hours(1));
         assert!(lab.all_online());
     }
@@ -256,7 +253,7 @@ fn cycles_and_missing_disks_do_not_start_and_hurt_nobody() {
         restart_action: RestartAction::Restart,
         ..resource("disk", 2, &[])
     });
-    let lab = Lab::new(config);
+    let lab = FailoverLab::new(config);
     for id in [5, 6, 7] {
         assert_eq!(lab.state(ResourceId(id)), ResourceState::Offline);
     }
@@ -269,7 +266,7 @@ fn cycles_and_missing_disks_do_not_start_and_hurt_nobody() {
 fn the_planted_mistake_restores_keys_after_the_start() {
     let mut profile = profile();
     profile.planted.restore_after_online = true;
-    let lab = Lab::new(config(1, profile));
+    let lab = FailoverLab::new(config(1, profile));
     assert!(lab.all_online());
     let order: Vec<&str> =
         lab.notes.iter().map(|n| n.1.as_str()).filter(|n| n.ends_with(" 4")).collect();
@@ -316,7 +313,7 @@ fn thresholds_and_periods_are_those_of_the_model() {
         config.resources[4].restart_period = Some(secs(chance.between(10, 100)));
         config.groups[1].failover_threshold = Some(chance.below(5) as u32);
         config.groups[1].failover_period = secs(chance.between(60, 600));
-        let mut lab = Lab::new(config);
+        let mut lab = FailoverLab::new(config);
         let mut model =
             Model { restarts: Vec::new(), failovers: Vec::new(), owner: 1, failed: false };
         while !model.failed && lab.now < SimTime::ZERO + SimDuration::from_mins(40) {

@@ -1,8 +1,8 @@
 //! The failover manager in a laboratory that plays the other parts, on time, late or never.
 
+mod around;
 mod asking;
 mod failures;
-mod lab;
 mod moves;
 mod races;
 mod random;

@@ -1,6 +1,6 @@
 //! Groups come online, move, fail, fail over, and fail back.
 
-use super::lab::Lab;
+use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config};
 use crate::base::SimDuration;
 use crate::cluster::{
@@ -8,8 +8,8 @@ use crate::cluster::{
     ResourceState,
 };
 
-fn two() -> Lab {
-    Lab::new(config(2, ClusterProfile::w2k(2)))
+fn two() -> FailoverLab {
+    FailoverLab::new(config(2, ClusterProfile::w2k(2)))
 }
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
@@ -61,7 +61,7 @@ fn the_quorum_leaves_last_and_starts_first_in_its_group() {
 #[test]
 fn groups_of_a_dead_node_are_claimed_once() {
     for nodes in 2..=4 {
-        let mut lab = Lab::new(config(nodes, ClusterProfile::w2k(2)));
+        let mut lab = FailoverLab::new(config(nodes, ClusterProfile::w2k(2)));
         lab.crash(A);
         let updates = lab.updates;
         lab.run(SimDuration::from_secs(8));
@@ -88,7 +88,7 @@ fn a_restarted_resource_takes_its_dependents_along() {
 }
 
 /// Fails the resource so often; says on which node each failure found it.
-fn failures(lab: &mut Lab, count: usize) -> Vec<NodeId> {
+fn failures(lab: &mut FailoverLab, count: usize) -> Vec<NodeId> {
     (0..count)
         .map(|_| {
             let owner = lab.owner(G).unwrap();
@@ -105,7 +105,7 @@ fn the_fourth_failure_in_a_period_moves_the_group_and_the_third_by_the_other_rea
     assert_eq!(failures(&mut lab, 5), [A, A, A, A, B]);
     let mut profile = ClusterProfile::w2k(2);
     profile.threshold_counts_failures = true;
-    let mut lab = Lab::new(config(2, profile));
+    let mut lab = FailoverLab::new(config(2, profile));
     assert_eq!(failures(&mut lab, 4), [A, A, A, B]);
     // Failures further apart than the period are restarts for ever.
     let mut lab = two();
@@ -122,7 +122,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     config.groups[1] = GroupConfig::new("Files");
     config.groups[1].preferred_owners = vec![A, B];
     config.groups[1].failback = Failback::Window { start: 2, end: 4 };
-    let mut lab = Lab::new(config.clone());
+    let mut lab = FailoverLab::new(config.clone());
     lab.crash(A);
     lab.run(SimDuration::from_secs(10));
     lab.start(A);
@@ -133,7 +133,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     assert!(lab.all_online());
     // At once, where no window is set.
     config.groups[1].failback = Failback::Immediate;
-    let mut lab = Lab::new(config);
+    let mut lab = FailoverLab::new(config);
     lab.crash(A);
     lab.run(SimDuration::from_secs(10));
     assert_eq!(lab.owner(G), Some(B));
@@ -150,7 +150,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
 fn the_next_owner_stands_after_the_present_one_on_the_list() {
     let mut config = config(4, ClusterProfile::w2k(2));
     config.groups[1].preferred_owners = vec![C, A];
-    let mut lab = Lab::new(config);
+    let mut lab = FailoverLab::new(config);
     assert_eq!(lab.ask(A, move_to(C)), Ok(()));
     lab.run(SECOND);
     let mut seen = Vec::new();

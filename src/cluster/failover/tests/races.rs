@@ -1,21 +1,18 @@
 //! Who owns a group when things happen at the same time.
 
-use super::lab::Lab;
+use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, TOP, config};
 use crate::base::SimDuration;
+use crate::cluster::tests::lab::secs;
 use crate::cluster::{
     ClusterProfile, Control, GroupId, NodeId, NodeSet, OwnerChange, ResourceState, Update,
 };
 
-fn cluster(nodes: u8) -> Lab {
-    Lab::new(config(nodes, ClusterProfile::w2k(2)))
+fn cluster(nodes: u8) -> FailoverLab {
+    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
 }
 
-fn secs(seconds: u64) -> SimDuration {
-    SimDuration::from_secs(seconds)
-}
-
-fn owner_update(lab: &Lab, node: u8, back: u32) -> Update {
+fn owner_update(lab: &FailoverLab, node: u8, back: u32) -> Update {
     let generation = lab.nodes[&B].failover.groups[&G].generation - back;
     let node = NodeId(node);
     Update::GroupOwner { group: G, node, generation, reason: OwnerChange::Claimed }
@@ -145,14 +142,14 @@ fn in_2003_groups_without_preferred_owners_are_scattered_but_alike_everywhere() 
         for name in ["a", "b", "c", "d", "e", "f"] {
             let mut config = config(4, profile.clone());
             config.name = name.into();
-            let mut lab = Lab::new(config.clone());
+            let mut lab = FailoverLab::new(config.clone());
             let updates = lab.updates;
             lab.crash(A);
             lab.run(secs(20));
             assert_eq!(lab.updates - updates, 2, "every node has named the same heir");
             let owner = lab.owner(G).unwrap();
             seen.insert((random, owner));
-            let mut again = Lab::new(config);
+            let mut again = FailoverLab::new(config);
             again.crash(A);
             again.run(secs(20));
             assert_eq!(again.owner(G), Some(owner));

@@ -1,7 +1,7 @@
 //! Random stories: nodes die, stop and come back, resources fail, administrators wish, updates are refused.
 //! The laboratory judges every instant; when the faults have ended everything that can be online is.
 
-use super::lab::{Lab, Node, Real};
+use super::around::{FailoverLab, Node, Real};
 use super::setup::{disk, resource};
 use crate::base::{SimDuration, Stream, Streams, seeds};
 use crate::cluster::{
@@ -59,7 +59,7 @@ fn a_config(chance: &mut Stream) -> ClusterConfig {
 }
 
 struct Story {
-    lab: Lab,
+    lab: FailoverLab,
     chance: Stream,
     /// Requests, and the life of the node they were put to.
     asked: BTreeMap<u32, (NodeId, u32)>,
@@ -71,7 +71,7 @@ impl Story {
         let mut chance = Streams::new(seed).stream("story");
         let config = a_config(&mut chance);
         let delay = chance.below(300);
-        let lab = Lab::with_delays(config, delay, seed);
+        let lab = FailoverLab::with_delays(config, delay, seed);
         Story { lab, chance, asked: BTreeMap::new(), told: BTreeMap::new() }
     }
 

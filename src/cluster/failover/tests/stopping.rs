@@ -1,16 +1,13 @@
 //! Orderly stops, shutdowns that take too long, and halts.
 
-use super::lab::Lab;
+use super::around::FailoverLab;
 use super::setup::{A, B, C, G, MIDDLE, TOP, config};
 use crate::base::SimDuration;
+use crate::cluster::tests::lab::secs;
 use crate::cluster::{ClusterProfile, Control, GroupId, NodeId, ResourceCall, ResourceState};
 
-fn cluster(nodes: u8) -> Lab {
-    Lab::new(config(nodes, ClusterProfile::w2k(2)))
-}
-
-fn secs(seconds: u64) -> SimDuration {
-    SimDuration::from_secs(seconds)
+fn cluster(nodes: u8) -> FailoverLab {
+    FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))
 }
 
 #[test]
@@ -77,7 +74,7 @@ fn past_its_time_a_shutdown_cuts_everything_off() {
     for (budget, service_pack) in [(9, 0), (15, 2)] {
         profile.shutdown_budget = ClusterProfile::w2k(service_pack).shutdown_budget;
         assert_eq!(profile.shutdown_budget, secs(budget));
-        let mut lab = Lab::new(config(2, profile.clone()));
+        let mut lab = FailoverLab::new(config(2, profile.clone()));
         lab.offline_takes.insert(TOP, secs(60));
         lab.notes.clear();
         lab.stop(A, true);
@@ -96,7 +93,7 @@ fn past_its_time_a_shutdown_cuts_everything_off() {
 #[test]
 fn fixed_builds_kill_a_service_after_three_seconds() {
     for (service_pack, ends) in [(0, false), (2, true)] {
-        let mut lab = Lab::new(config(2, ClusterProfile::w2k(service_pack)));
+        let mut lab = FailoverLab::new(config(2, ClusterProfile::w2k(service_pack)));
         lab.offline_takes.insert(TOP, secs(60));
         lab.calls.clear();
         lab.stop(A, true);

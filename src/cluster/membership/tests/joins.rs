@@ -1,11 +1,11 @@
 //! Form, join, heartbeats and the plain regroup of two nodes.
 
-use super::lab::*;
+use super::around::*;
 use crate::base::seeds;
 use crate::cluster::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
 
-fn two() -> Lab {
-    Lab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()
+fn two() -> MembershipLab {
+    MembershipLab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()
 }
 
 #[test]
@@ -15,7 +15,7 @@ fn a_node_forms_when_nobody_answers_and_the_next_joins() {
     lab.run(secs(3600));
     assert_eq!(lab.regroups, 0);
     assert_eq!((lab.members(1), lab.members(2)), (set(&[1, 2]), set(&[1, 2])));
-    let events: Vec<_> = lab.nodes.iter().map(|node| node.events.len()).collect();
+    let events: Vec<_> = lab.config.node_ids().map(|node| lab.logged(node.0).len()).collect();
     assert!(events.iter().all(|&n| n <= 2), "only heard again at the join: {events:?}");
 }
 
@@ -32,7 +32,7 @@ fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
         assert!(found >= millis(6000) && found <= millis(8401), "{found}");
         assert!(lab.run_until(secs(30), |lab| lab.members(2) == set(&[2])));
         lab.run(secs(1));
-        let events = lab.node(2).events.clone();
+        let events = lab.logged(2);
         let removed = events.iter().filter(|(_, event)| event.id() == 1135).count();
         let unreachable = events.iter().filter(|(_, event)| event.id() == 1126).count();
         let lost = events.iter().filter(|(_, event)| event.id() == 1123).count();
@@ -51,7 +51,7 @@ fn one_network_lost_is_no_node_lost() {
     let began = lab.now;
     lab.run(secs(60));
     assert_eq!(lab.regroups, 0);
-    let (at, event) = lab.node(2).events.last().cloned().expect("an event");
+    let (at, event) = lab.logged(2).last().cloned().expect("an event");
     assert_eq!(event, ClusterEvent::InterfaceLost { node: NodeId(1), network: NetworkId(0) });
     let after = at.since(began);
     assert!(after >= millis(1200) && after <= millis(3601), "{after}");
@@ -61,7 +61,7 @@ fn one_network_lost_is_no_node_lost() {
     assert_eq!(lab.node(2).got.len(), 1);
     lab.cuts.clear();
     lab.run(secs(2));
-    let event = lab.node(2).events.last().map(|(_, event)| event.clone());
+    let event = lab.logged(2).last().map(|(_, event)| event.clone());
     assert_eq!(
         event,
         Some(ClusterEvent::InterfaceHeard { node: NodeId(1), network: NetworkId(0) })
@@ -74,7 +74,7 @@ fn a_leave_is_no_death() {
     lab.run(secs(10));
     lab.act(NodeId(2), |membership, step| membership.leave(step));
     assert!(lab.run_until(secs(2), |lab| lab.members(1) == set(&[1])), "{:?}", lab.members(1));
-    assert_eq!(lab.node(1).events.iter().filter(|(_, e)| e.id() == 1126).count(), 0);
+    assert_eq!(lab.logged(1).iter().filter(|(_, e)| e.id() == 1126).count(), 0);
     lab.run(secs(60));
     assert_eq!(lab.members(1), set(&[1]));
     assert_eq!(lab.node(1).membership.next_deadline(), None, "a node alone has nothing to do");
@@ -94,8 +94,8 @@ fn of_two_that_cannot_talk_the_holder_lives() {
 }
 
 /// A cluster of these nodes, of which the last ones are not started.
-fn partly(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> Lab {
-    let mut lab = Lab::new(nodes, 2, profile, seed);
+fn partly(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> MembershipLab {
+    let mut lab = MembershipLab::new(nodes, 2, profile, seed);
     for n in 1..=started {
         lab.start(n);
         assert!(lab.run_until(secs(60), |lab| lab.members(n).len() == n as usize));
@@ -136,7 +136,8 @@ fn a_joiner_whose_sponsor_dies_finds_another() {
         };
         moments += 1;
         lab.crash(sponsor);
-        let joined = |lab: &Lab| lab.members(4).len() == 3 && lab.members(4) == lab.alive();
+        let joined =
+            |lab: &MembershipLab| lab.members(4).len() == 3 && lab.members(4) == lab.alive();
         assert!(lab.run_until(secs(120), joined), "{delay}: {:?}", lab.members(4));
         assert_eq!(lab.node(4).alone, 0);
     }
@@ -185,7 +186,7 @@ fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
 
 #[test]
 fn who_is_refused_for_good_is_told_why() {
-    let refused = |lab: &mut Lab| {
+    let refused = |lab: &mut MembershipLab| {
         lab.start(2);
         lab.run(secs(20));
         lab.node(2).refused
@@ -217,7 +218,7 @@ fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
     lab.start(2);
     lab.run(secs(20));
     assert_eq!(lab.node(2).refused, Some(5));
-    let ids: Vec<u16> = lab.node(2).events.iter().map(|(_, event)| event.id()).collect();
+    let ids: Vec<u16> = lab.logged(2).iter().map(|(_, event)| event.id()).collect();
     assert_eq!(ids, [1107, 1107, 1079], "Q317232");
     // Only the sponsor's own restart helps.
     lab.node(1).account = 1;
@@ -279,7 +280,7 @@ fn a_joiner_that_dies_and_comes_back_is_taken_at_once() {
         lab.run(millis(100));
         lab.start(3);
         let all = set(&[1, 2, 3]);
-        let joined = |lab: &Lab| (1..=3).all(|n| lab.members(n) == all);
+        let joined = |lab: &MembershipLab| (1..=3).all(|n| lab.members(n) == all);
         // At once, or after the regroup that removes its former life.
         assert!(lab.run_until(secs(25), joined), "{delay}: {:?}", lab.members(3));
         assert_eq!((lab.node(3).alone, lab.node(3).refused), (0, None), "{delay}");

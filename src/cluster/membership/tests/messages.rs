@@ -1,14 +1,14 @@
 //! Reliable messages: exactly once, in order, and only between the incarnations they were meant for.
 
 use super::super::channel::Channel;
-use super::lab::*;
+use super::around::*;
 use crate::base::{SimTime, Streams, seeds};
 use crate::cluster::{ClusterProfile, NodeId};
 use crate::wire::cluster::Segment;
 use std::collections::BTreeMap;
 
 /// A message that says from which life of which node it is, to which life, and its number.
-fn message(lab: &Lab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
+fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
     let life = |n: u8| lab.nodes[n as usize - 1].life() as u8;
     let mut body = vec![from, life(from), to, life(to)];
     body.extend(number.to_le_bytes());
@@ -19,7 +19,7 @@ fn message(lab: &Lab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
 #[test]
 fn messages_come_once_and_in_order_whatever_the_network_does() {
     for seed in seeds(60) {
-        let mut lab = Lab::new(3, 2, ClusterProfile::w2k(3), seed).assembled();
+        let mut lab = MembershipLab::new(3, 2, ClusterProfile::w2k(3), seed).assembled();
         lab.loss = lab.chance.below(250);
         lab.duplicates = lab.chance.below(200);
         lab.delay = (millis(0), millis(60));
@@ -35,7 +35,8 @@ fn messages_come_once_and_in_order_whatever_the_network_does() {
             let pause = lab.chance.duration(millis(0), millis(200));
             lab.run(pause);
         }
-        let all = |lab: &Lab| lab.nodes.iter().map(|n| n.got.len()).sum::<usize>() == sent;
+        let all =
+            |lab: &MembershipLab| lab.nodes.iter().map(|n| n.got.len()).sum::<usize>() == sent;
         assert!(lab.run_until(secs(120), all), "seed {seed}: some are missing");
         lab.run(secs(5));
         assert!(all(&lab), "seed {seed}: some came twice");
@@ -55,7 +56,7 @@ fn messages_come_once_and_in_order_whatever_the_network_does() {
 fn no_message_outlives_the_incarnation_of_either_end() {
     let mut came = 0;
     for seed in seeds(120) {
-        let mut lab = Lab::new(3, 1, ClusterProfile::w2k(3), seed).assembled();
+        let mut lab = MembershipLab::new(3, 1, ClusterProfile::w2k(3), seed).assembled();
         lab.restart = Some(secs(1));
         lab.delay = (millis(0), secs(2));
         lab.loss = lab.chance.below(100);
@@ -88,7 +89,7 @@ fn no_message_outlives_the_incarnation_of_either_end() {
 
 #[test]
 fn a_member_that_takes_nothing_more_is_removed() {
-    let mut lab = Lab::new(3, 1, ClusterProfile::w2k(3), 1).assembled();
+    let mut lab = MembershipLab::new(3, 1, ClusterProfile::w2k(3), 1).assembled();
     lab.run(secs(5));
     for _ in 0..80 {
         lab.act(NodeId(2), |membership, step| {

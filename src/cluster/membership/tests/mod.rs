@@ -1,7 +1,7 @@
-//! The membership of whole clusters in memory: see [`lab`].
+//! The membership of whole clusters in memory: see [`around`].
 
+mod around;
 mod joins;
-mod lab;
 mod messages;
 mod regroups;
 mod sweeps;

@@ -1,11 +1,11 @@
 //! The regroup in single cases: pruning, a second failure, pauses, leaves, majorities, detection times.
 
 use super::super::regroup::{Verdict, majority_of_previous};
-use super::lab::*;
+use super::around::*;
 use crate::cluster::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
 
-fn four(seed: u64) -> Lab {
-    let mut lab = Lab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();
+fn four(seed: u64) -> MembershipLab {
+    let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();
     lab.run(secs(5));
     lab
 }
@@ -123,7 +123,7 @@ fn the_quorum_goes_to_another_when_its_owner_leaves() {
 #[test]
 fn a_majority_node_set_lives_with_more_than_half() {
     let mnes = |n| {
-        let lab = Lab::new(n, 1, ClusterProfile::w2k3(1), 1);
+        let lab = MembershipLab::new(n, 1, ClusterProfile::w2k3(1), 1);
         let mut lab = lab.setup(|config| config.quorum = QuorumKind::MajorityNodeSet).assembled();
         lab.run(secs(5));
         lab
@@ -157,7 +157,7 @@ fn the_rules_of_the_research_system() {
     assert_eq!(rule(&[1, 2, 3], &[2]), Verdict::Halts);
     assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), Verdict::Survives);
     assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), Verdict::Halts);
-    let mut lab = Lab::new(4, 1, ClusterProfile::w2k(3), 1)
+    let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), 1)
         .setup(|config| config.profile.survival = Survival::PreviousMajority)
         .assembled();
     lab.split(&[1, 2, 3], &[4]);
@@ -168,7 +168,7 @@ fn the_rules_of_the_research_system() {
 
 #[test]
 fn networks_for_clients_carry_nothing() {
-    let mut lab = Lab::new(2, 2, ClusterProfile::nt40(5), 1)
+    let mut lab = MembershipLab::new(2, 2, ClusterProfile::nt40(5), 1)
         .setup(|config| config.networks[1].role = NetworkRole::Client)
         .assembled();
     lab.cut(0, 1, 2);
@@ -181,7 +181,7 @@ fn networks_for_clients_carry_nothing() {
 fn nt_finds_a_death_sooner() {
     let mut found = Vec::new();
     for offset in 0..48 {
-        let mut lab = Lab::new(2, 1, ClusterProfile::nt40(5), 1).assembled();
+        let mut lab = MembershipLab::new(2, 1, ClusterProfile::nt40(5), 1).assembled();
         lab.run(secs(10) + millis(offset * 25));
         let died = lab.now;
         lab.crash(1);
@@ -194,7 +194,7 @@ fn nt_finds_a_death_sooner() {
 
 #[test]
 fn heartbeats_are_as_many_as_pairs_and_spread_over_the_period() {
-    let mut lab = Lab::new(4, 2, ClusterProfile::w2k(3), 1).assembled();
+    let mut lab = MembershipLab::new(4, 2, ClusterProfile::w2k(3), 1).assembled();
     lab.run(secs(10));
     let before = lab.datagrams;
     lab.run(secs(12));

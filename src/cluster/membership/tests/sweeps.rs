@@ -1,6 +1,6 @@
 //! Thousands of seeds: whatever fails, the survivors agree, hear each other, and are one cluster.
 
-use super::lab::*;
+use super::around::*;
 use crate::base::{SimDuration, seeds};
 use crate::cluster::{ClusterProfile, NodeId, NodeSet};
 
@@ -8,11 +8,11 @@ fn profile(nodes: u8) -> ClusterProfile {
     if nodes > 4 { ClusterProfile::w2k3(1) } else { ClusterProfile::w2k(3) }
 }
 
-fn assembled(seed: u64, nodes_max: u64) -> Lab {
+fn assembled(seed: u64, nodes_max: u64) -> MembershipLab {
     let mut shape = crate::base::Streams::new(seed).stream("shape");
     let nodes = shape.between(2, nodes_max) as u8;
     let networks = shape.between(1, 2) as u8;
-    let mut lab = Lab::new(nodes, networks, profile(nodes), seed);
+    let mut lab = MembershipLab::new(nodes, networks, profile(nodes), seed);
     lab.snapshot = 3000;
     let mut lab = lab.assembled();
     lab.loss = [0, 0, 10, 50, 100][shape.below(5) as usize];
@@ -22,7 +22,7 @@ fn assembled(seed: u64, nodes_max: u64) -> Lab {
 }
 
 /// A random pair of nodes that are not one.
-fn pair(lab: &mut Lab) -> (u8, u8) {
+fn pair(lab: &mut MembershipLab) -> (u8, u8) {
     let nodes = lab.nodes.len() as u64;
     let a = lab.chance.between(1, nodes) as u8;
     let b = lab.chance.between(1, nodes - 1) as u8;
@@ -30,7 +30,7 @@ fn pair(lab: &mut Lab) -> (u8, u8) {
 }
 
 /// One random fault.
-fn fault(lab: &mut Lab) {
+fn fault(lab: &mut MembershipLab) {
     let (a, b) = pair(lab);
     let up = lab.node(a).up;
     match lab.chance.below(9) {
@@ -64,7 +64,7 @@ fn fault(lab: &mut Lab) {
 }
 
 /// Every member of what a node believes in believes in the same, and no two believe in different clusters.
-fn agree(lab: &Lab) -> bool {
+fn agree(lab: &MembershipLab) -> bool {
     let alive = lab.alive();
     alive.iter().all(|node| lab.members(node.0) == alive)
 }
@@ -89,7 +89,7 @@ fn after_any_faults_all_come_together_again() {
             }
         }
         let all: NodeSet = lab.config.node_ids().collect();
-        let together = |lab: &Lab| lab.alive() == all && agree(lab);
+        let together = |lab: &MembershipLab| lab.alive() == all && agree(lab);
         let came = lab.run_until(secs(300), together);
         let seen: Vec<_> = lab.nodes.iter().map(|n| (n.membership.members(), n.halted)).collect();
         assert!(came, "seed {seed}: {seen:?}");

@@ -1,6 +1,6 @@
 //! Challenge and defence with random phases, pauses and resets.
 
-use super::lab::*;
+use super::around::*;
 use crate::base::{SimDuration, SimTime, Streams, seeds};
 use crate::cluster::step::Notice;
 use crate::cluster::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
@@ -21,7 +21,7 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
     let mut chance = Streams::new(seed).stream("arbitration");
     let phases: Vec<SimDuration> =
         (0..8).map(|_| chance.duration(SimDuration::ZERO, SimDuration::from_secs(8))).collect();
-    let mut lab = Lab::new(config(4, profile), chance);
+    let mut lab = QuorumLab::new(config(4, profile), chance);
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     (1..=challengers).for_each(|node| lab.boot(node, StartSwitches::default()));
     for node in 0..=challengers {
@@ -48,7 +48,7 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
         }
     }
     lab.run(SimDuration::from_secs(90));
-    let mut ended = Ended { reserved: lab.reserved.get(&0).copied(), ..Ended::default() };
+    let mut ended = Ended { reserved: lab.storage.reserved.get(&0).copied(), ..Ended::default() };
     for (number, node) in lab.nodes.iter().enumerate() {
         for (at, notice) in &node.notices {
             match notice {
@@ -139,7 +139,7 @@ fn two_challengers_need_to_mind_each_others_resets() {
 #[test]
 fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
     let decides = |profile: ClusterProfile| {
-        let mut lab = Lab::new(config(2, profile), Streams::new(1).stream("decides"));
+        let mut lab = QuorumLab::new(config(2, profile), Streams::new(1).stream("decides"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.run(SimDuration::from_secs(20));
         let start = lab.now;
@@ -161,7 +161,7 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
 #[test]
 fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
     let fight = |profile: ClusterProfile| {
-        let mut lab = Lab::new(config(2, profile), Streams::new(5).stream("fight"));
+        let mut lab = QuorumLab::new(config(2, profile), Streams::new(5).stream("fight"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.boot(1, StartSwitches::default());
         let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
@@ -202,7 +202,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
 #[test]
 fn a_booting_node_takes_the_quorum_on_nt40_only() {
     let boot = |profile: ClusterProfile| {
-        let mut lab = Lab::new(config(2, profile), Streams::new(3).stream("boot"));
+        let mut lab = QuorumLab::new(config(2, profile), Streams::new(3).stream("boot"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.run(SimDuration::from_secs(30));
         let formed = lab.form(1, StartSwitches::default()).is_ok();
@@ -223,7 +223,7 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
         }];
         let address = Some(std::net::Ipv4Addr::new(10, 0, 0, 1));
         setup.nodes.iter_mut().for_each(|node| node.addresses = vec![address]);
-        let mut lab = Lab::new(setup, Streams::new(9).stream("isolated"));
+        let mut lab = QuorumLab::new(setup, Streams::new(9).stream("isolated"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.boot(1, StartSwitches::default());
         let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
@@ -236,7 +236,7 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
             lab.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
         }
         lab.run(SimDuration::from_secs(60));
-        lab.reserved.get(&0).copied()
+        lab.storage.reserved.get(&0).copied()
     };
     assert_eq!(isolated(ClusterProfile::w2k(4), true), Some(0));
     assert_eq!(isolated(ClusterProfile::w2k3(1), true), Some(1));
@@ -245,7 +245,8 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
 
 #[test]
 fn nobody_waits_for_a_node_that_announced_its_shutdown() {
-    let mut lab = Lab::new(config(2, ClusterProfile::w2k3(1)), Streams::new(4).stream("announced"));
+    let mut lab =
+        QuorumLab::new(config(2, ClusterProfile::w2k3(1)), Streams::new(4).stream("announced"));
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
     lab.act(0, |it, step| it.quorum.members_changed((both, 1), &it.database, step));
@@ -261,7 +262,7 @@ fn nobody_waits_for_a_node_that_announced_its_shutdown() {
 #[test]
 fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
     let resets = |profile: ClusterProfile| {
-        let mut lab = Lab::new(config(2, profile), Streams::new(2).stream("survivor"));
+        let mut lab = QuorumLab::new(config(2, profile), Streams::new(2).stream("survivor"));
         lab.boot(0, StartSwitches::default());
         lab.boot(1, StartSwitches::default());
         for disk in [QUORUM_DISK, DATA_DISK] {
@@ -283,7 +284,7 @@ fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
 
 #[test]
 fn a_disk_of_a_live_owner_is_not_to_be_had() {
-    let mut lab = Lab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("live"));
+    let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("live"));
     for node in 0..2 {
         lab.boot(node, StartSwitches::default());
         lab.act(node, |it, step| it.disks.take(DATA_DISK, false, true, step));
@@ -302,10 +303,10 @@ fn a_disk_of_a_live_owner_is_not_to_be_had() {
 
 #[test]
 fn a_bus_that_fails_ends_the_service_of_the_owner() {
-    let mut lab = Lab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("bus"));
+    let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("bus"));
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     lab.run(SimDuration::from_secs(10));
-    lab.broken = true;
+    lab.storage.broken = true;
     lab.run(SimDuration::from_secs(4));
     assert!(!lab.nodes[0].up);
     assert!(lab.events(0).contains(&1036));

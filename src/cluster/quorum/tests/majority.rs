@@ -1,6 +1,6 @@
 //! A majority node set: votes, and replicas of which any majority is enough.
 
-use super::lab::*;
+use super::around::*;
 use super::power::{Cluster, SWITCHES};
 use crate::base::{SimDuration, Streams, seeds};
 use crate::cluster::step::Notice;
@@ -20,13 +20,13 @@ fn cluster(nodes: u8, seed: u64) -> Cluster {
 #[test]
 fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
     let mut four = cluster(4, 1);
-    four.lab.unreachable = vec![2, 3];
+    four.lab.storage.unreachable = vec![2, 3];
     assert_eq!(four.form(0, SWITCHES), Err(0), "two of four are no majority");
     four.lab.blackout();
     let force_quorum = Some([NodeId(1), NodeId(2)].into_iter().collect());
     assert_eq!(four.form(0, StartSwitches { force_quorum, ..SWITCHES }), Ok(()));
     four.lab.blackout();
-    four.lab.unreachable = vec![3];
+    four.lab.storage.unreachable = vec![3];
     assert_eq!(four.form(0, SWITCHES), Ok(()), "three are");
     // While that cluster runs nobody else can form one.
     assert_eq!(four.lab.form(1, SWITCHES), Err(0));
@@ -40,7 +40,7 @@ fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
 #[test]
 fn who_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     let mut three = cluster(3, 1);
-    three.lab.unreachable = vec![1];
+    three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
     three.lab.run(SimDuration::from_secs(90));
     let halted = |three: &Cluster| {
@@ -48,16 +48,16 @@ fn who_formed_with_folders_alone_stops_when_it_reaches_too_few() {
         three.lab.nodes[0].notices.iter().any(|(_, notice)| *notice == lost)
     };
     assert!(!halted(&three), "two of three are enough");
-    three.lab.unreachable = vec![1, 2];
+    three.lab.storage.unreachable = vec![1, 2];
     three.lab.run(SimDuration::from_secs(90));
     assert!(halted(&three));
 
     // A change that cannot be written tells at once, before another node can have won.
     let mut three = cluster(3, 2);
-    three.lab.unreachable = vec![1];
+    three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
     three.lab.run(SimDuration::from_secs(31));
-    three.lab.unreachable = vec![1, 2];
+    three.lab.storage.unreachable = vec![1, 2];
     assert!(three.commit(20).is_err());
     three.lab.run(SimDuration::from_secs(2));
     assert!(halted(&three), "not only after the next round");
@@ -69,7 +69,7 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     for seed in seeds(200) {
         let mut five = cluster(5, seed);
         let mut chance = Streams::new(seed).stream("two");
-        five.lab.unreachable = (0..5).filter(|_| chance.below(5) == 0).collect();
+        five.lab.storage.unreachable = (0..5).filter(|_| chance.below(5) == 0).collect();
         for node in 0..3 {
             five.lab.boot(node, SWITCHES);
             let members = NodeSet::only(NodeId(node as u8 + 1));
@@ -104,17 +104,17 @@ fn any_majority_of_replicas_tells_everything_that_was_logged() {
     };
     let mut whole = cluster(3, 1);
     assert_eq!(story(&mut whole), Some(()));
-    let writes = whole.lab.writes;
+    let writes = whole.lab.storage.writes;
     assert!(writes > 50, "{writes}");
     for write in 1..=writes {
         for (tear, away) in [(Tear::Nothing, 0), (Tear::Whole, 1), (Tear::Whole, 2)] {
             let mut cut = cluster(3, 1);
-            cut.lab.cut = Some((write, tear));
+            cut.lab.storage.cut = Some((write, tear));
             let _ = story(&mut cut);
             cut.lab.blackout();
             let must = cut.must;
             for (former, away) in [((away + 1) % 3, away), (away, (away + 2) % 3)] {
-                cut.lab.unreachable = vec![away];
+                cut.lab.storage.unreachable = vec![away];
                 let when = format!("write {write}, {tear:?}, {former} without {away}");
                 assert_eq!(cut.form(former, SWITCHES), Ok(()), "{when}");
                 let state = cut.state(former);
@@ -152,7 +152,7 @@ fn hosts_come_and_go_and_the_newest_replica_is_read() {
     let mut three = cluster(3, 1);
     for round in 0..9 {
         let (former, away) = ([0, 1, 2][round % 3], [2, 0, 1][round % 3]);
-        three.lab.unreachable = vec![away];
+        three.lab.storage.unreachable = vec![away];
         assert_eq!(three.form(former, SWITCHES), Ok(()), "round {round}");
         assert_eq!(three.state(former), Some(three.must), "round {round}");
         // The first coordinator writes far more than those after it.

@@ -4,7 +4,7 @@
 use super::power::{Cluster, SWITCHES};
 use crate::base::{SimDuration, Streams, seeds};
 use crate::cluster::quorum::log::{self, Checkpoint, Entry, Record};
-use crate::cluster::quorum::tests::lab::Tear;
+use crate::cluster::quorum::tests::around::Tear;
 use crate::cluster::step::Notice;
 use crate::cluster::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult};
@@ -19,7 +19,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
     for _ in 0..12 {
         let tears = [Tear::Nothing, Tear::Half, Tear::Whole];
         let tear = tears[chance.below(3) as usize];
-        cluster.lab.cut = Some((chance.between(1, 60) as u32, tear));
+        cluster.lab.storage.cut = Some((chance.between(1, 60) as u32, tear));
         let former = chance.below(3) as usize;
         if cluster.form(former, SWITCHES).is_ok() {
             forms += 1;
@@ -29,13 +29,13 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
                 return Err(format!("seed {seed}: state {state} of {}", cluster.must));
             }
             cluster.goes_on_from(state);
-            while cluster.lab.cut.is_some() {
+            while cluster.lab.storage.cut.is_some() {
                 let ended = live(&mut cluster, &mut chance).is_none();
-                if ended && cluster.lab.cut.is_some() {
+                if ended && cluster.lab.storage.cut.is_some() {
                     return Err(format!("seed {seed}: stuck"));
                 }
             }
-        } else if cluster.lab.cut.is_some() {
+        } else if cluster.lab.storage.cut.is_some() {
             return Err(format!("seed {seed}: node {former} cannot form"));
         }
         cluster.lab.blackout();
@@ -171,8 +171,8 @@ proptest! {
         let change = Record::Change { number: 1, body };
         log::put(1, 4, &change, &mut written);
         written.extend_from_slice(&log);
-        cluster.lab.files.insert(r"mscs\quolog.log".into(), written);
-        cluster.lab.files.insert(r"mscs\chk007.tmp".into(), checkpoint);
+        cluster.lab.storage.files.insert(r"mscs\quolog.log".into(), written);
+        cluster.lab.storage.files.insert(r"mscs\chk007.tmp".into(), checkpoint);
         let _ = cluster.form(0, SWITCHES);
         cluster.lab.act(0, |it, step| it.quorum.rpc(NodeId(2), &message, step));
     }

@@ -1,6 +1,6 @@
 //! Power cuts at every write, damage of every kind, and what the node that forms makes of it.
 
-use super::lab::*;
+use super::around::*;
 use crate::base::{SimDuration, Stream, Streams};
 use crate::cluster::quorum::{journal, log};
 use crate::cluster::step::Notice;
@@ -21,7 +21,7 @@ pub const SWITCHES: StartSwitches = StartSwitches {
 
 /// A cluster of nodes with equal databases, and the list of changes it is to be compared with.
 pub struct Cluster {
-    pub lab: Lab,
+    pub lab: QuorumLab,
     members: NodeSet,
     owner: usize,
     /// Digests of the database after so many changes.
@@ -51,7 +51,7 @@ impl Cluster {
     }
 
     pub fn new(nodes: u8, profile: ClusterProfile, chance: Stream) -> Cluster {
-        let lab = Lab::new(config(nodes, profile), chance);
+        let lab = QuorumLab::new(config(nodes, profile), chance);
         let states = vec![lab.nodes[0].database.digest()];
         Cluster {
             lab,
@@ -278,16 +278,16 @@ fn small_log(mut profile: ClusterProfile) -> ClusterProfile {
 fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) -> u32 {
     let mut whole = Cluster::formed(3, profile.clone(), 1).expect("it forms");
     assert_eq!(story(&mut whole), Some(()), "{:?}", whole.lab.events(whole.owner));
-    let writes = whole.lab.writes;
+    let writes = whole.lab.storage.writes;
     for write in 1..=writes {
         for tear in [Tear::Nothing, Tear::Half, Tear::Whole] {
             let chance = Streams::new(1).stream("power");
             let mut cluster = Cluster::new(3, profile.clone(), chance);
-            cluster.lab.cut = Some((write, tear));
+            cluster.lab.storage.cut = Some((write, tear));
             if cluster.form(0, SWITCHES).is_ok() {
                 let _ = story(&mut cluster);
             }
-            if cluster.lab.cut.is_some() {
+            if cluster.lab.storage.cut.is_some() {
                 cluster.lab.blackout();
             }
             check(&mut cluster, &format!("write {write} of {writes}, {tear:?}"));
@@ -361,7 +361,8 @@ fn ten_changes(profile: ClusterProfile) -> Cluster {
 }
 
 fn chk(cluster: &Cluster) -> String {
-    let mut names = cluster.lab.files.keys().filter(|name| log::checkpoint_number(name).is_some());
+    let mut names =
+        cluster.lab.storage.files.keys().filter(|name| log::checkpoint_number(name).is_some());
     names.next_back().expect("there is one").clone()
 }
 
@@ -383,11 +384,11 @@ fn a_missing_or_damaged_log_has_the_documented_end() {
         let rebuilds = profile.bad_log == BadLog::Rebuild;
         for damage in 0..3 {
             let mut cluster = ten_changes(profile.clone());
-            let log = cluster.lab.files.get_mut(&journal::LOG.to_ascii_lowercase());
+            let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
             let log = log.expect("there is a log");
             let mut events = events.to_vec();
             match damage {
-                0 => drop(cluster.lab.files.remove(&journal::LOG.to_ascii_lowercase())),
+                0 => drop(cluster.lab.storage.files.remove(&journal::LOG.to_ascii_lowercase())),
                 // In the middle, and at the very beginning.
                 1 => log[60] ^= 0x10,
                 _ => log[2] ^= 0x10,
@@ -421,9 +422,9 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
             let mut cluster = ten_changes(profile.clone());
             let name = chk(&cluster);
             if damage == 0 {
-                cluster.lab.files.remove(&name);
+                cluster.lab.storage.files.remove(&name);
             } else {
-                cluster.lab.files.get_mut(&name).expect("it is there")[70] ^= 1;
+                cluster.lab.storage.files.get_mut(&name).expect("it is there")[70] ^= 1;
             }
             let switches = StartSwitches { reset_quorum_log: reset, ..SWITCHES };
             assert_eq!(cluster.form(0, switches), result, "{what}, damage {damage}");
@@ -448,7 +449,7 @@ fn a_checkpoint_of_another_time_is_found_out() {
             d.sequence = 5;
             d.save()
         };
-        cluster.lab.files.insert(name, other);
+        cluster.lab.storage.files.insert(name, other);
         cluster.form(1, SWITCHES)
     };
     assert_eq!(form(ClusterProfile::w2k(4)), Err(1067));
@@ -460,19 +461,20 @@ fn a_checkpoint_of_another_time_is_found_out() {
 fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
     let name = chk(&cluster);
-    cluster.lab.files.get_mut(&name).expect("it is there")[0] ^= 1;
+    cluster.lab.storage.files.get_mut(&name).expect("it is there")[0] ^= 1;
     for node in 0..2 {
         assert_eq!(cluster.form(node, SWITCHES), Err(1009));
         assert!(cluster.lab.events(node).contains(&1057));
-        let own = cluster.lab.files.get(&format!("{node}:clusdb")).expect("it was overwritten");
+        let own =
+            cluster.lab.storage.files.get(&format!("{node}:clusdb")).expect("it was overwritten");
         assert!(Database::load(own).is_err());
         cluster.lab.blackout();
     }
     // Cut in the middle it loads, with half of what was in it.
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
     let name = chk(&cluster);
-    let half = cluster.lab.files[&name].len() / 2;
-    cluster.lab.files.get_mut(&name).expect("it is there").truncate(half);
+    let half = cluster.lab.storage.files[&name].len() / 2;
+    cluster.lab.storage.files.get_mut(&name).expect("it is there").truncate(half);
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
     assert_eq!(cluster.state(0), None);
 }
@@ -502,7 +504,7 @@ fn the_log_wins_over_a_newer_copy() {
 #[test]
 fn a_tombstone_makes_the_log_invalid() {
     let mut cluster = ten_changes(ClusterProfile::w2k(4));
-    cluster.lab.files.insert(journal::TOMBSTONE.to_ascii_lowercase(), vec![1]);
+    cluster.lab.storage.files.insert(journal::TOMBSTONE.to_ascii_lowercase(), vec![1]);
     assert_eq!(cluster.form(1, SWITCHES), Ok(()));
     assert_eq!(cluster.state(1), Some(0));
 }
@@ -513,12 +515,12 @@ fn start_switches_go_around_the_log() {
     for (fix_quorum, no_quorum_logging) in [(true, false), (false, true)] {
         let mut cluster = ten_changes(ClusterProfile::w2k(4));
         let switches = StartSwitches { fix_quorum, no_quorum_logging, ..SWITCHES };
-        let before = cluster.lab.files.clone();
+        let before = cluster.lab.storage.files.clone();
         assert_eq!(cluster.form(1, switches), Ok(()));
         assert_eq!(cluster.state(1), Some(0), "node 2 knows nothing of the changes");
-        assert_eq!(cluster.lab.reserved.contains_key(&0), no_quorum_logging);
+        assert_eq!(cluster.lab.storage.reserved.contains_key(&0), no_quorum_logging);
         cluster.commit(20).expect("it is not logged");
-        assert_eq!(cluster.lab.files, before, "nothing is written");
+        assert_eq!(cluster.lab.storage.files, before, "nothing is written");
     }
 }
 
@@ -543,8 +545,8 @@ fn a_full_log_drops_changes_where_the_article_says_so() {
 fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     let mut cluster = Cluster::formed(2, ClusterProfile::nt40(6), 3).expect("it forms");
     cluster.commit(20).expect("there is room");
-    let used: usize = cluster.lab.files.values().map(Vec::len).sum();
-    cluster.lab.capacity = used + 50;
+    let used: usize = cluster.lab.storage.files.values().map(Vec::len).sum();
+    cluster.lab.storage.capacity = Some(used + 50);
     assert_eq!(cluster.commit(200), Err(5033));
     assert!(cluster.lab.events(0).contains(&1021) && cluster.lab.events(0).contains(&1080));
     assert!(cluster.alive(), "a refused change is no reason to stop");
@@ -556,7 +558,7 @@ fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     }
     // Somebody makes room.
     cluster.lab.blackout();
-    cluster.lab.capacity = usize::MAX;
+    cluster.lab.storage.capacity = None;
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
     assert_eq!(cluster.state(0), Some(1));
 }
@@ -607,8 +609,13 @@ fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
         cluster.commit(100).expect("there is room");
     }
     cluster.lab.run(SimDuration::from_secs(1));
-    let names: Vec<&String> =
-        cluster.lab.files.keys().filter(|name| log::checkpoint_number(name).is_some()).collect();
+    let names: Vec<&String> = cluster
+        .lab
+        .storage
+        .files
+        .keys()
+        .filter(|name| log::checkpoint_number(name).is_some())
+        .collect();
     assert_eq!(names.len(), 1, "{names:?}");
     let number = log::checkpoint_number(names[0]).expect("a number");
     assert!((10..60).contains(&number), "{names:?}");
@@ -744,7 +751,7 @@ fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
         cluster.commit_these(&changes).expect("there is room");
         let [listed, unlisted] = names.map(|name| name.to_ascii_lowercase());
         for name in [&listed, &unlisted] {
-            cluster.lab.files.insert(name.clone(), vec![1]);
+            cluster.lab.storage.files.insert(name.clone(), vec![1]);
         }
         if forms {
             cluster.lab.blackout();
@@ -753,7 +760,7 @@ fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
             assert!(cluster.lose_owner(false));
         }
         cluster.lab.run(SimDuration::from_secs(1));
-        let is_there = |name| cluster.lab.files.contains_key(name);
+        let is_there = |name| cluster.lab.storage.files.contains_key(name);
         assert!(is_there(&listed) && !is_there(&unlisted), "forms: {forms}");
     }
 }
@@ -793,7 +800,7 @@ fn what_a_dead_owner_left_half_done_is_undone() {
         if torn {
             // Again, with bytes of a record that was not finished.
             assert!(cluster.join(2));
-            let log = cluster.lab.files.get_mut(&journal::LOG.to_ascii_lowercase());
+            let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
             log.expect("there is a log").extend_from_slice(&[0x5C, 0xA5, 1, 200, 0, 0, 0, 9]);
             assert!(cluster.lose_owner(false) && cluster.owner == 2);
             cluster.commit(20).expect("there is room");

@@ -16,12 +16,12 @@ mod address;
 mod name;
 mod program;
 
-use super::answers::{Answer, Due};
-use super::service::ClusterHost;
+use super::service::{ClusterHost, Due};
 use crate::base::SimDuration;
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{
-    FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind,
+    ClusterInput, FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
+    ResourceKind,
 };
 use crate::net::InterfaceId;
 use crate::registry::KeyPath;
@@ -196,7 +196,7 @@ impl ClusterHost {
 
     /// Tells the service something about a resource.
     pub(super) fn tell_service(&mut self, resource: ResourceId, event: ResourceEvent) {
-        self.answers.push_back(Answer::Resource(resource, event));
+        self.answers.push_back(ClusterInput::Resource { resource, event });
     }
 
     /// Tells the service what the next polls find.

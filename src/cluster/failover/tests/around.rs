@@ -1,14 +1,15 @@
-//! A laboratory: failover managers of a few nodes, and everything around them played perfectly, with delays
+//! On the bench: failover managers of a few nodes, and everything around them played perfectly, with delays
 //! and with the failures a test asks for. It judges after every step.
 
-use crate::base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use crate::base::{SimDuration, SimTime};
 use crate::cluster::failover::Failover;
 use crate::cluster::step::{Asker, Notice, Step};
+use crate::cluster::tests::lab::{Around, Lab};
 use crate::cluster::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, Control, Database, DiskId, GroupId,
-    NodeId, NodeSet, Observation, ResourceCall, ResourceEvent, ResourceId, ResourceState, Update,
+    ClusterConfig, ClusterError, ClusterOutput, Control, Database, DiskId, GroupId, NodeId,
+    NodeSet, Observation, ResourceCall, ResourceEvent, ResourceId, ResourceState, Update,
 };
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a resource really does on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -35,6 +36,7 @@ pub enum Happening {
     DiskOffline(DiskId),
 }
 
+#[derive(Default)]
 pub struct Node {
     pub failover: Failover,
     pub database: Database,
@@ -50,18 +52,15 @@ pub struct Node {
     pub stopped: bool,
 }
 
-pub struct Lab {
-    pub config: ClusterConfig,
+pub type FailoverLab = Lab<AroundFailover>;
+
+#[derive(Default)]
+pub struct AroundFailover {
     pub nodes: BTreeMap<NodeId, Node>,
-    pub now: SimTime,
-    pub wall_offset: SimDuration,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Asker, Update)>,
     /// Entries of the order whose proposer was told.
     answered: BTreeSet<usize>,
-    queue: BTreeMap<(SimTime, u64), (NodeId, u32, Happening)>,
-    sequence: u64,
-    pub stream: Stream,
     /// Longest of each delay, milliseconds; zero for none.
     pub delay_ms: u64,
     /// The next so many Online calls of a resource fail.
@@ -74,67 +73,44 @@ pub struct Lab {
     pub refuse: u32,
     pub answers: BTreeMap<u32, Result<(), ClusterError>>,
     pub calls: Vec<(SimTime, NodeId, ResourceId, ResourceCall)>,
-    pub log: Vec<(NodeId, ClusterEvent)>,
     /// Notices about keys and disks, in order, as short texts.
     pub notes: Vec<(NodeId, String)>,
     /// Who holds each disk.
     pub disks: BTreeMap<DiskId, NodeId>,
     pub updates: usize,
-    /// Prints what happens: for whoever follows a seed.
-    pub verbose: bool,
     requests: u32,
     /// Messages of updates and peers are not lost but the quorum follows this node, if set.
     pub quorum_owner: Option<NodeId>,
 }
 
-impl Lab {
-    /// A cluster whose first node has formed it and whose others have joined, with everything online.
-    pub fn new(config: ClusterConfig) -> Lab {
-        Lab::with_delays(config, 0, 1)
+impl Around for AroundFailover {
+    type Later = (NodeId, u32, Happening);
+
+    fn happen(lab: &mut FailoverLab, (id, life, what): Self::Later) {
+        lab.happen(id, life, what);
     }
 
-    pub fn with_delays(config: ClusterConfig, delay_ms: u64, seed: u64) -> Lab {
+    fn deadline(&self) -> Option<(SimTime, Self::Later)> {
+        let up = self.nodes.iter().filter(|(_, node)| node.up);
+        let (at, id) =
+            up.filter_map(|(&id, node)| Some((node.failover.next_deadline()?, id))).min()?;
+        Some((at, (id, self.nodes[&id].life, Happening::Deadline)))
+    }
+}
+
+impl FailoverLab {
+    /// A cluster whose first node has formed it and whose others have joined, with everything online.
+    pub fn new(config: ClusterConfig) -> FailoverLab {
+        FailoverLab::with_delays(config, 0, 1)
+    }
+
+    pub fn with_delays(config: ClusterConfig, delay_ms: u64, seed: u64) -> FailoverLab {
         let database = Database::initial(&config);
-        let nodes = config.node_ids().map(|id| {
-            let node = Node {
-                failover: Failover::default(),
-                database: database.clone(),
-                life: 0,
-                joined: 0,
-                up: false,
-                applied: 0,
-                real: BTreeMap::new(),
-                owns: Vec::new(),
-                stopped: false,
-            };
-            (id, node)
-        });
-        let mut lab = Lab {
-            nodes: nodes.collect(),
-            config,
-            now: SimTime::ZERO + SimDuration::from_secs(1),
-            wall_offset: SimDuration::ZERO,
-            members: NodeSet::EMPTY,
-            order: Vec::new(),
-            answered: BTreeSet::new(),
-            queue: BTreeMap::new(),
-            sequence: 0,
-            stream: Streams::new(seed).stream("lab"),
-            delay_ms,
-            fail_online: BTreeMap::new(),
-            silent: Vec::new(),
-            offline_takes: BTreeMap::new(),
-            refuse: 0,
-            answers: BTreeMap::new(),
-            calls: Vec::new(),
-            log: Vec::new(),
-            notes: Vec::new(),
-            disks: BTreeMap::new(),
-            updates: 0,
-            verbose: false,
-            requests: 0,
-            quorum_owner: None,
-        };
+        let node = |id| (id, Node { database: database.clone(), ..Node::default() });
+        let nodes = config.node_ids().map(node).collect();
+        let mut lab =
+            Lab::of(AroundFailover { nodes, delay_ms, ..AroundFailover::default() }, config, seed);
+        lab.run(SimDuration::from_secs(1));
         let ids: Vec<NodeId> = lab.nodes.keys().copied().collect();
         for id in ids {
             lab.start(id);
@@ -145,7 +121,7 @@ impl Lab {
 
     /// Starts a node's service: it forms a cluster, or joins the one there is.
     pub fn start(&mut self, id: NodeId) {
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         assert!(!node.up, "{id:?} is up");
         node.up = true;
         node.stopped = false;
@@ -165,7 +141,7 @@ impl Lab {
         // The newest database is found on the quorum.
         let newest = self.nodes.values().max_by_key(|node| node.applied).unwrap();
         let (database, applied) = (newest.database.clone(), self.order.len());
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         node.database = database;
         node.applied = applied;
         node.joined = node.life;
@@ -200,7 +176,7 @@ impl Lab {
         let snapshot = self.nodes[&sponsor].failover.snapshot();
         let database = self.nodes[&sponsor].database.clone();
         let applied = self.order.len();
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         node.database = database;
         node.applied = applied + 1;
         node.joined = node.life;
@@ -221,7 +197,7 @@ impl Lab {
 
     /// The node's power goes.
     pub fn crash(&mut self, id: NodeId) {
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         assert!(node.up);
         node.up = false;
         node.life += 1;
@@ -241,7 +217,7 @@ impl Lab {
     /// The service ends at once; disks are given up by their driver.
     pub fn halt(&mut self, id: NodeId) {
         let resources = &self.config.resources;
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         node.real.retain(|r, _| resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk"));
         self.act(id, |failover, _, step| failover.halt(step));
         assert!(self.nodes[&id].real.is_empty());
@@ -307,41 +283,16 @@ impl Lab {
     }
 
     pub fn events(&self, id: u16) -> usize {
-        self.log.iter().filter(|(_, event)| event.id() == id).count()
+        self.log.iter().filter(|(.., event)| event.id() == id).count()
     }
 
     fn later(&mut self, id: NodeId, what: Happening) {
-        let millis = if self.delay_ms == 0 { 1 } else { self.stream.between(1, self.delay_ms) };
+        let millis = if self.delay_ms == 0 { 1 } else { self.chance.between(1, self.delay_ms) };
         self.later_by(id, SimDuration::from_millis(millis), what);
     }
 
     fn later_by(&mut self, id: NodeId, wait: SimDuration, what: Happening) {
-        self.sequence += 1;
-        let life = self.nodes[&id].life;
-        self.queue.insert((self.now + wait, self.sequence), (id, life, what));
-    }
-
-    pub fn run(&mut self, time: SimDuration) {
-        self.run_until(self.now + time);
-    }
-
-    pub fn run_until(&mut self, end: SimTime) {
-        loop {
-            let queued = self.queue.first_key_value().map(|(&(at, _), _)| at);
-            let deadlines = self.nodes.iter().filter(|(_, node)| node.up);
-            let due =
-                deadlines.filter_map(|(&id, n)| Some((n.failover.next_deadline()?, id))).min();
-            let next = [queued, due.map(|(at, _)| at)].into_iter().flatten().min();
-            let Some(next) = next.filter(|&at| at <= end) else { break };
-            self.now = self.now.max(next);
-            if queued == Some(next) {
-                let (_, (id, life, what)) = self.queue.pop_first().unwrap();
-                self.happen(id, life, what);
-            } else if let Some((_, id)) = due {
-                self.happen(id, self.nodes[&id].life, Happening::Deadline);
-            }
-        }
-        self.now = end;
+        self.after(wait, (id, self.nodes[&id].life, what));
     }
 
     fn happen(&mut self, id: NodeId, life: u32, what: Happening) {
@@ -350,9 +301,6 @@ impl Lab {
         }
         if self.nodes[&id].life != life || !self.nodes[&id].up {
             return;
-        }
-        if self.verbose {
-            println!("{} {id:?} {what:?}", self.now);
         }
         match what {
             Happening::Deadline => self.act(id, |failover, _, step| failover.on_deadline(step)),
@@ -399,7 +347,7 @@ impl Lab {
     }
 
     fn resource(&mut self, id: NodeId, resource: ResourceId, event: ResourceEvent) {
-        let real = self.nodes.get_mut(&id).unwrap();
+        let real = self.around.nodes.get_mut(&id).unwrap();
         match (event, real.real.get(&resource)) {
             (ResourceEvent::Online, Some(Real::Starting)) => {
                 real.real.insert(resource, Real::Running)
@@ -432,7 +380,7 @@ impl Lab {
 
     fn set_disk(&mut self, id: NodeId, disk: DiskId, real: Option<Real>) {
         let Some(resource) = self.disk_resource(id, disk) else { return };
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         match real {
             Some(real) => node.real.insert(resource, real),
             None => node.real.remove(&resource),
@@ -470,10 +418,10 @@ impl Lab {
         while self.nodes[&id].applied <= at {
             let next = self.nodes[&id].applied;
             let update = self.order[next].3.clone();
-            self.nodes.get_mut(&id).unwrap().applied += 1;
+            self.around.nodes.get_mut(&id).unwrap().applied += 1;
             match &update {
                 Update::Database(changes) => {
-                    let result = self.nodes.get_mut(&id).unwrap().database.apply(changes);
+                    let result = self.around.nodes.get_mut(&id).unwrap().database.apply(changes);
                     assert_eq!(result, Ok(()), "{changes:?}");
                     self.act(id, |failover, database, step| failover.load(database, step));
                 }
@@ -507,19 +455,11 @@ impl Lab {
 
     /// Lets a node's failover manager act, and plays what it asks for.
     pub fn act(&mut self, id: NodeId, act: impl FnOnce(&mut Failover, &Database, &mut Step<'_>)) {
-        let mut out = Outbox::default();
-        let mut notices = VecDeque::new();
-        let wall = WallTime(self.now.nanos() + self.wall_offset.nanos());
-        let node = self.nodes.get_mut(&id).unwrap();
-        let mut step = Step {
-            now: Now { time: self.now, wall },
-            config: &self.config,
-            me: id,
-            out: &mut out,
-            notices: &mut notices,
-        };
-        act(&mut node.failover, &node.database, &mut step);
-        for item in std::mem::take(&mut out.items) {
+        let (out, notices) = self.turn(id, |around, step| {
+            let node = around.nodes.get_mut(&id).unwrap();
+            act(&mut node.failover, &node.database, step);
+        });
+        for item in out.items {
             self.output(id, item);
         }
         for notice in notices {
@@ -529,22 +469,18 @@ impl Lab {
     }
 
     fn output(&mut self, id: NodeId, output: ClusterOutput) {
-        if self.verbose {
-            println!("{} {id:?}    -> {output:?}", self.now);
-        }
         match output {
             ClusterOutput::Resource { resource, call } => self.call(id, resource, call),
-            ClusterOutput::Log(event) => self.log.push((id, event)),
             ClusterOutput::Answer { request, result } => {
                 assert!(self.answers.insert(request, result).is_none(), "answered twice");
             }
             ClusterOutput::Observe(Observation::GroupTaken(group)) => {
-                let owns = &mut self.nodes.get_mut(&id).unwrap().owns;
+                let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
                 assert!(!owns.contains(&group), "{group:?} taken twice by {id:?}");
                 owns.push(group);
             }
             ClusterOutput::Observe(Observation::GroupGiven(group)) => {
-                let owns = &mut self.nodes.get_mut(&id).unwrap().owns;
+                let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
                 assert!(owns.contains(&group), "{group:?} given by {id:?} that has it not");
                 owns.retain(|&owned| owned != group);
             }
@@ -553,13 +489,13 @@ impl Lab {
     }
 
     fn call(&mut self, id: NodeId, resource: ResourceId, call: ResourceCall) {
-        self.calls.push((self.now, id, resource, call));
+        self.around.calls.push((self.now, id, resource, call));
         let real = self.nodes[&id].real.get(&resource).copied();
         match call {
             ResourceCall::Online => {
                 self.judge_start(id, resource);
                 assert_eq!(real, None, "{resource:?} is started twice on {id:?}");
-                self.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Starting);
+                self.around.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Starting);
                 if !self.silent.contains(&resource) {
                     let fails = self.take_failure(resource);
                     let event = if fails { ResourceEvent::Failed } else { ResourceEvent::Online };
@@ -569,7 +505,7 @@ impl Lab {
             ResourceCall::Offline => {
                 self.judge_stop(id, resource);
                 assert_eq!(real, Some(Real::Running), "{resource:?} is stopped and does not run");
-                self.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Stopping);
+                self.around.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Stopping);
                 let event = ResourceEvent::Offline;
                 match self.offline_takes.get(&resource).copied() {
                     _ if self.silent.contains(&resource) => {}
@@ -580,16 +516,13 @@ impl Lab {
                 }
             }
             ResourceCall::Terminate => {
-                self.nodes.get_mut(&id).unwrap().real.remove(&resource);
+                self.around.nodes.get_mut(&id).unwrap().real.remove(&resource);
             }
         }
     }
 
     fn notice(&mut self, id: NodeId, notice: Notice) {
         let life = self.nodes[&id].life;
-        if self.verbose {
-            println!("{} {id:?}    -> {notice:?}", self.now);
-        }
         match notice {
             Notice::Rpc { to, body, .. } => {
                 if self.nodes[&to].up {
@@ -637,12 +570,12 @@ impl Lab {
     }
 
     fn all_offline(&mut self, id: NodeId) {
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         assert!(node.owns.is_empty() && !node.stopped);
         node.stopped = true;
         assert!(node.real.keys().all(|r| self.config.resources[usize::from(r.0)].name == "disk"));
         self.halt(id);
-        let node = self.nodes.get_mut(&id).unwrap();
+        let node = self.around.nodes.get_mut(&id).unwrap();
         node.up = false;
         node.life += 1;
         node.real.clear();

@@ -1,19 +1,20 @@
 //! What partners see of a WINS server: triggers, pulls, associations, verification, discovery, rule by rule.
 
-use crate::bench_of_partners::*;
-use std::net::Ipv4Addr;
-use winstorm::base::SimDuration;
-use winstorm::wins::replication::{FOUND_MAX, NAME_LEN_MAX, REST_INTERVALS};
-use winstorm::wins::{
-    About, MulticastSettings, NameKind, OperatorAction, Partner, RecordState, WinsEvent, WinsInput,
-    WinsProfile, WinsVersion,
+use super::played_partners::*;
+use super::{Bench, OWN, host, name, nt40};
+use crate::base::SimDuration;
+use crate::wins::replication::{FOUND_MAX, NAME_LEN_MAX, REST_INTERVALS};
+use crate::wins::{
+    About, MulticastSettings, NameKind, OperatorAction, Owner, Partner, RecordState, StoreOp,
+    WinsEvent, WinsInput, WinsProfile, WinsVersion,
 };
-use winstorm::wire::ScopeId;
-use winstorm::wire::discovery::Announcement;
-use winstorm::wire::replication::{
+use crate::wire::ScopeId;
+use crate::wire::discovery::Announcement;
+use crate::wire::replication::{
     Body, Member, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, Start,
     StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
+use std::net::Ipv4Addr;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 const DAY: SimDuration = SimDuration::from_days(1);
@@ -43,7 +44,7 @@ fn records_of(bench: &mut Bench, conn: Conn, wanted: OwnerRecord) -> Vec<Replica
 // rule: assoc/handle, assoc/wrong-handle, assoc/order, assoc/responder, peer/start
 #[test]
 fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_its_handle_belongs() {
-    let mut bench = Bench::new(w2k3(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let (one, two) = (bench.associate(A, 5), bench.associate(A, 5));
     assert_ne!(one.handle, two.handle);
     bench.say(one.stream, &Message::start_request(PEER_HANDLE, 5));
@@ -58,17 +59,17 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
     bench.say(two.stream, &Message::stop(one.handle, StopReason::Error));
     let stranger = bench.associate(STRANGER, 5);
     bench.say(stranger.stream, &Message::map_request(one.handle));
-    assert!(bench.sent.is_empty() && bench.closed.is_empty(), "wrong handles are ignored");
+    assert!(bench.streamed.is_empty() && bench.closed.is_empty(), "wrong handles are ignored");
     bench.say(one.stream, &Message::stop(one.handle, StopReason::Normal));
     assert_eq!(bench.closed, [one.stream], "the right one closes, without an answer");
-    assert!(bench.sent.is_empty());
+    assert!(bench.streamed.is_empty());
 }
 
 // rule: repl-wire/reserved-bits, event/4196-none
 #[test]
 fn a_message_without_the_bits_of_wins_is_answered_strangely_or_logged() {
     let strange = |profile| {
-        let mut bench = Bench::new(profile, vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 5);
         let message = Message { reserved: 0x1234, ..Message::map_request(conn.handle) };
         bench.say(conn.stream, &message);
@@ -85,15 +86,15 @@ fn a_message_without_the_bits_of_wins_is_answered_strangely_or_logged() {
 // rule: assoc/major, assoc/minor, assoc/8-9-for-minor-5
 #[test]
 fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
-    let mut bench = Bench::new(w2k3(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let stream = bench.connect_from(A);
     let odd = Start { sender_handle: 1, major: 3, minor: 5 };
     let message =
         Message { body: Body::StartRequest(odd), ..Message::start_request(1, VERSION_MINOR_W2K) };
     bench.say(stream, &message);
-    assert!(bench.sent.is_empty() && bench.closed.is_empty());
+    assert!(bench.streamed.is_empty() && bench.closed.is_empty());
     for (minor, persistent) in [(VERSION_MINOR_W2K, true), (4, false), (VERSION_MINOR_NT4, false)] {
-        let mut bench = Bench::new(w2k3(), vec![partner(A)]);
+        let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
         bench.operate(OperatorAction::PushNow { partner: None, propagate: false });
         let mut conn = bench.take_connect(A, minor);
         if !persistent {
@@ -114,7 +115,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
 // rule: event/4119-4124
 #[test]
 fn strangers_are_turned_away() {
-    let mut bench = Bench::new(w2k3(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let conn = bench.associate(STRANGER, 5);
     bench.say(conn.stream, &Message::map_request(conn.handle));
     assert_eq!(bench.heard_one(conn.stream).body, Body::Stop(StopReason::Error));
@@ -132,9 +133,9 @@ fn with_open_doors_strangers_get_dynamic_records_and_before_2003_static_ones_too
     {
         let row = profile(version, 0);
         let open = WinsProfile { only_configured_partners: false, detailed_events: true, ..row };
-        let mut bench = Bench::new(open, Vec::new());
-        bench.register("ALIVE#20", 1, false);
-        bench.operate(OperatorAction::ImportLmhosts { text: b"10.1.1.7 FIXED\n".to_vec() });
+        let mut bench = Bench::with_partners(open, Vec::new());
+        bench.register(1, "ALIVE#20", NameKind::Unique);
+        bench.operate(OperatorAction::ImportLmhosts { text: b"10.0.0.7 FIXED\n".to_vec() });
         let conn = bench.associate(STRANGER, 5);
         let all = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 0));
         let (fixed, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|r| r.is_static);
@@ -149,11 +150,11 @@ fn with_open_doors_strangers_get_dynamic_records_and_before_2003_static_ones_too
 fn only_dynamic_records_go_to_a_partner_that_wants_no_others_in_the_order_of_versions() {
     let mut dynamic = partner(A);
     dynamic.push.as_mut().unwrap().only_dynamic = true;
-    let mut bench = Bench::new(w2k3(), vec![dynamic]);
+    let mut bench = Bench::with_partners(w2k3(), vec![dynamic]);
     for n in 1..5 {
-        bench.register(&format!("HOST{n}#20"), 9 - n, false);
+        bench.register(9 - n, &format!("HOST{n}#20"), NameKind::Unique);
     }
-    bench.operate(OperatorAction::ImportLmhosts { text: b"10.1.1.7 FIXED\n".to_vec() });
+    bench.operate(OperatorAction::ImportLmhosts { text: b"10.0.0.7 FIXED\n".to_vec() });
     let conn = bench.associate(A, 5);
     let records = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 99));
     let versions: Vec<u64> = records.iter().map(|r| r.version).collect();
@@ -164,15 +165,15 @@ fn only_dynamic_records_go_to_a_partner_that_wants_no_others_in_the_order_of_ver
 #[test]
 fn only_domain_names_travel_when_told_and_old_versions_do_not_know_of_it() {
     let names = |profile: WinsProfile| {
-        let mut bench = Bench::new(profile, vec![partner(A)]);
-        bench.register("CORP#1B", 1, false);
-        bench.register("CORP#1C", 2, true);
-        bench.register("DESK#20", 3, false);
+        let mut bench = Bench::with_partners(profile, vec![partner(A)]);
+        bench.register(1, "CORP#1B", NameKind::Unique);
+        bench.register(2, "CORP#1C", NameKind::Group);
+        bench.register(3, "DESK#20", NameKind::Unique);
         let conn = bench.associate(A, 5);
         let sent = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 99)).len();
         let incoming = [unique("OTHER#20", 4, 4), unique("OTHER#1B", 5, 4)];
         bench.feed(A, A, &incoming);
-        (sent, bench.record("OTHER#20").is_some(), bench.record("OTHER#1B").is_some(), bench)
+        (sent, bench.get("OTHER#20").is_some(), bench.get("OTHER#1B").is_some(), bench)
     };
     let partial = |version, sp| WinsProfile { only_domain_names: true, ..profile(version, sp) };
     let (sent, plain, domain, bench) = names(partial(WinsVersion::Nt40, 6));
@@ -186,7 +187,7 @@ fn only_domain_names_travel_when_told_and_old_versions_do_not_know_of_it() {
 // rule: pull/closed
 #[test]
 fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new() {
-    let mut bench = Bench::new(nt40(), vec![partner(A), partner(B)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let from_a = bench.take_connect(A, VERSION_MINOR_NT4);
     bench.heard_one(from_a.stream);
@@ -219,7 +220,7 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
 #[test]
 fn an_empty_range_is_logged_and_was_an_error_in_35() {
     let ask = |profile| {
-        let mut bench = Bench::new(profile, vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 1);
         bench.say(conn.stream, &Message::records_request(conn.handle, OwnerRecord::new(OWN, 5, 9)));
         assert!(bench.saw(WinsEvent::RangeEmpty));
@@ -232,32 +233,32 @@ fn an_empty_range_is_logged_and_was_an_error_in_35() {
 // rule: pull/self-higher, pull/own-records, conflict/order/never-own, event/4274-4295, backup/own-records
 #[test]
 fn own_records_come_back_only_into_an_empty_database_and_raise_the_counter() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let asked = bench.pulled(A, &[up_to(OWN, 70)], &[unique("MINE#20", 66, 6)]);
     assert_eq!((asked[0].owner, asked[0].version_min, asked[0].version_max), (OWN, 1, 70));
-    let record = bench.record("MINE#20").unwrap();
+    let record = bench.get("MINE#20").unwrap();
     assert_eq!(record.stamp, bench.now.wall + nt40().renewal_interval, "it ages as ours");
     assert!(bench.own_maximum().0 >= 70 && bench.saw(WinsEvent::CounterRaised));
     bench.operate(OperatorAction::PullNow { partner: None });
     let asked = bench.pulled(A, &[up_to(OWN, 90)], &[unique("LOST#20", 80, 8)]);
-    assert!(asked.is_empty() && bench.record("LOST#20").is_none());
+    assert!(asked.is_empty() && bench.get("LOST#20").is_none());
     assert!(bench.own_maximum().0 >= 90);
 }
 
 // rule: pull/own-records, version/self-repair
 #[test]
 fn a_start_without_records_asks_each_partner_once_whatever_was_entered_before_it_answers() {
-    let mut bench = Bench::new(nt40(), vec![partner(A), partner(B)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     for (n, text) in (1..).zip(["SAME#20", "NEW#20", "MOVED#20"]) {
-        bench.register(text, n, false);
+        bench.register(n, text, NameKind::Unique);
     }
     let lost = [unique("SAME#20", 1, 1), unique("OLD#20", 2, 9), unique("MOVED#20", 3, 8)];
     bench.operate(OperatorAction::PullNow { partner: Some(A) });
     let asked = bench.pulled(A, &[up_to(OWN, 3)], &lost);
     assert_eq!((asked[0].owner, asked[0].version_min, asked[0].version_max), (OWN, 1, 3));
     let seen = |bench: &Bench, text: &str| {
-        let record = bench.record(text).unwrap();
+        let record = bench.get(text).unwrap();
         (record.version.0, record.addresses().next().unwrap())
     };
     assert_eq!(seen(&bench, "SAME#20"), (1, host(1)), "the partner holds it as it is here");
@@ -280,17 +281,17 @@ fn a_start_without_records_asks_each_partner_once_whatever_was_entered_before_it
 // rule: event/4144-none
 #[test]
 fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     for _ in 0..4 {
         bench.operate(OperatorAction::PushNow { partner: None, propagate: false });
-        if let Some((stream, _)) = bench.connects.pop() {
+        if let Some((_, stream, _)) = bench.connects.pop() {
             bench.give(WinsInput::StreamRefused { stream });
         }
     }
     // A client is served meanwhile: the entry is about the partner all the same.
     assert_eq!(bench.about(WinsEvent::NotificationSkipped), Some(About::peer(A)));
-    bench.register("HELD#20", 1, false);
-    bench.release("HELD#20", 2);
+    bench.register(1, "HELD#20", NameKind::Unique);
+    bench.release(2, "HELD#20", false);
     let about = About::name(name("HELD#20"), host(2));
     assert_eq!(bench.about(WinsEvent::ReleaseAddressMismatch), Some(about));
 }
@@ -298,10 +299,10 @@ fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
 // rule: partner/retries, event/4230-4251
 #[test]
 fn a_silent_partner_is_retried_at_its_interval_and_then_left_alone() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     for attempt in 0..=3 {
         assert!(bench.wait_for_connect(INTERVAL).is_some(), "attempt {attempt}");
-        let (stream, _) = bench.connects.remove(0);
+        let (_, stream, _) = bench.connects.remove(0);
         assert!(!bench.saw(WinsEvent::PullFailed));
         bench.give(WinsInput::StreamRefused { stream });
     }
@@ -314,12 +315,12 @@ fn a_silent_partner_is_retried_at_its_interval_and_then_left_alone() {
 // rule: trigger/throttle
 #[test]
 fn a_partner_that_failed_three_times_in_five_minutes_is_not_notified() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     for failure in 1..=4 {
         bench.operate(OperatorAction::PushNow { partner: None, propagate: false });
         let attempted = !bench.connects.is_empty();
         assert_eq!(attempted, failure <= 3, "failure {failure}");
-        if let Some((stream, _)) = bench.connects.pop() {
+        if let Some((_, stream, _)) = bench.connects.pop() {
             bench.give(WinsInput::StreamRefused { stream });
         }
     }
@@ -337,9 +338,9 @@ fn changes_until_notified(
 ) -> Option<u8> {
     let mut told = partner(A);
     told.push.as_mut().unwrap().update_count = update_count;
-    let mut bench = Bench::new(profile, vec![told]);
+    let mut bench = Bench::with_partners(profile, vec![told]);
     (1..=limit).find(|n| {
-        bench.register(&format!("N{n}#20"), *n, false);
+        bench.register(*n, &format!("N{n}#20"), NameKind::Unique);
         !bench.connects.is_empty()
     })
 }
@@ -357,7 +358,7 @@ fn twenty_changes_at_least_notify_and_each_one_in_35() {
 // rule: trigger/admin, pull/notified, assoc/turned
 #[test]
 fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
-    let mut bench = Bench::new(nt40(), vec![partner(A), partner(B)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     bench.feed(B, B, &[unique("B#20", 4, 4)]);
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: false });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
@@ -388,14 +389,14 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
         let mut peer = partner(A);
         let push = peer.push.as_mut().expect("a push partner");
         (push.on_address_change, push.update_count) = (told_of_addresses, None);
-        let mut bench = Bench::new(nt40(), vec![peer, partner(B)]);
+        let mut bench = Bench::with_partners(nt40(), vec![peer, partner(B)]);
         bench.feed(B, B, &[unique("B#20", 4, 4)]);
-        bench.register("MOVER#20", 1, false);
+        bench.register(1, "MOVER#20", NameKind::Unique);
         assert!(bench.connects.is_empty(), "a new name is no new address");
         // The old holder is asked and stays silent: the name moves.
-        bench.register("MOVER#20", 2, false);
+        bench.register(2, "MOVER#20", NameKind::Unique);
         bench.wait(SECOND * 20);
-        let moved = bench.record("MOVER#20").expect("a record");
+        let moved = bench.get("MOVER#20").expect("a record");
         assert_eq!(moved.addresses().collect::<Vec<_>>(), [host(2)]);
         assert_eq!(!bench.connects.is_empty(), told_of_addresses);
         if told_of_addresses {
@@ -409,12 +410,12 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
 
 /// What the server passes on after a propagating notification of A's that brought `records`.
 fn passed_on(profile: WinsProfile, records: &[ReplicaRecord]) -> Vec<(Ipv4Addr, Vec<Ipv4Addr>)> {
-    let mut bench = Bench::new(profile, vec![partner(A), partner(B)]);
+    let mut bench = Bench::with_partners(profile, vec![partner(A), partner(B)]);
     let conn = bench.associate(A, VERSION_MINOR_NT4);
     bench.say(conn.stream, &notification(conn, false, true, &[up_to(A, 2)]));
     bench.heard_one(conn.stream);
     bench.say(conn.stream, &Message::records_response(conn.handle, records.to_vec()));
-    assert!(bench.connects.iter().all(|&(_, to)| to == B), "never back to the sender");
+    assert!(bench.connects.iter().all(|&(.., to)| to == B), "never back to the sender");
     if bench.connects.is_empty() {
         return Vec::new();
     }
@@ -446,12 +447,12 @@ fn banned_owners_are_not_asked_for_and_leave_no_members_behind() {
         ReplicaRecord::new(name("CORP#1C"), ScopeId::none(), 3, addresses)
     };
     let pull = |profile: WinsProfile| {
-        let mut bench = Bench::new(profile, vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.operate(OperatorAction::PullNow { partner: None });
         let mixed = [list(&[(A, 1), (STRANGER, 2)])];
         let asked = bench.pulled(A, &[up_to(A, 3), up_to(STRANGER, 9)], &mixed);
         let owners: Vec<Ipv4Addr> = asked.iter().map(|wanted| wanted.owner).collect();
-        let members = bench.record("CORP#1C").map_or(0, |record| record.members.len());
+        let members = bench.get("CORP#1C").map_or(0, |record| record.members.len());
         let known = bench.server.core().owner_versions().any(|(o, _)| o.address() == STRANGER);
         (owners, members, known)
     };
@@ -467,7 +468,7 @@ fn banned_owners_are_not_asked_for_and_leave_no_members_behind() {
 #[test]
 fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on() {
     let pull = |profile| {
-        let mut bench = Bench::new(profile, vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.operate(OperatorAction::PullNow { partner: None });
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
         bench.heard_one(conn.stream);
@@ -478,7 +479,7 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
         assert!(long.name_len() > NAME_LEN_MAX);
         let records = vec![unique("SHORT#20", 1, 1), long];
         bench.say(conn.stream, &Message::records_response(conn.handle, records));
-        (bench.record("SHORT#20").is_some(), bench.maximum(A))
+        (bench.get("SHORT#20").is_some(), bench.maximum(A))
     };
     assert_eq!(pull(nt40()), (true, 2));
     assert_eq!(pull(w2k3()), (false, 0));
@@ -488,10 +489,10 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
 fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
     let mut quiet = partner(A);
     quiet.pull.as_mut().unwrap().interval = None;
-    let mut bench = Bench::new(profile, vec![quiet]);
+    let mut bench = Bench::with_partners(profile, vec![quiet]);
     let old = [unique("SAME#20", 1, 1), unique("NEWER#20", 2, 2), unique("GONE#20", 3, 3)];
     bench.feed(A, A, &old);
-    bench.sent.clear();
+    bench.streamed.clear();
     bench.wait(hours(1));
     bench.connects.clear();
     bench.operate(OperatorAction::CheckConsistency);
@@ -511,15 +512,15 @@ fn verification_restamps_replaces_and_deletes() {
     let held = [unique("SAME#20", 1, 1), unique("NEWER#20", 9, 7), unique("OTHER#20", 3, 3)];
     let bench = verified(long.clone(), &held);
     let fresh = bench.now.wall + long.verification_interval;
-    assert_eq!(bench.record("SAME#20").unwrap().stamp, fresh);
-    let newer = bench.record("NEWER#20").unwrap();
+    assert_eq!(bench.get("SAME#20").unwrap().stamp, fresh);
+    let newer = bench.get("NEWER#20").unwrap();
     assert_eq!((newer.version.0, newer.members.as_slice()[0].address), (9, host(7)));
-    assert!(bench.record("GONE#20").is_none() && bench.record("OTHER#20").is_some());
+    assert!(bench.get("GONE#20").is_none() && bench.get("OTHER#20").is_some());
     assert!(bench.saw(WinsEvent::SameVersionOtherName));
     assert!(bench.saw(WinsEvent::ConsistencyChecked));
     // Q187555: our own number under the owner's name.
     let faulty = verified(profile(WinsVersion::Nt40, 3), &held);
-    assert_ne!(faulty.record("SAME#20").unwrap().version.0, 0);
+    assert_ne!(faulty.get("SAME#20").unwrap().version.0, 0);
     assert!(faulty.own_maximum().0 > 0, "a version of ours was spent on a replica");
 }
 
@@ -529,12 +530,12 @@ fn checks_follow_the_clock_and_drift_before_sp4() {
     let second_check = |sp| {
         let checked =
             WinsProfile { consistency_check: Some(DAY), ..profile(WinsVersion::Nt40, sp) };
-        let mut bench = Bench::new(checked, vec![partner(A)]);
+        let mut bench = Bench::with_partners(checked, vec![partner(A)]);
         let mut quiet = bench.server.replication().partners()[0].clone();
         quiet.pull.as_mut().unwrap().interval = None;
         bench.operate(OperatorAction::SetPartners(vec![quiet]));
         bench.feed(A, A, &[unique("ONE#20", 1, 1)]);
-        bench.sent.clear();
+        bench.streamed.clear();
         // The bench starts at 10:00.
         assert_eq!(bench.wait_for_connect(DAY), Some(hours(16)), "at 02:00");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
@@ -549,7 +550,7 @@ fn checks_follow_the_clock_and_drift_before_sp4() {
     };
     assert_eq!(second_check(4), DAY);
     assert_eq!(second_check(3), DAY + SECOND * 30, "Q159599");
-    let mut never = Bench::new(nt40(), Vec::new());
+    let mut never = Bench::with_partners(nt40(), Vec::new());
     assert_eq!(never.wait_for_connect(DAY * 3), None);
 }
 
@@ -564,7 +565,7 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
     };
     let mut quiet = partner(A);
     quiet.pull.as_mut().unwrap().interval = None;
-    let mut bench = Bench::new(checked, vec![quiet]);
+    let mut bench = Bench::with_partners(checked, vec![quiet]);
     let owners =
         [Ipv4Addr::new(10, 7, 0, 1), Ipv4Addr::new(10, 7, 0, 2), Ipv4Addr::new(10, 7, 0, 3)];
     let held = |n: usize| -> Vec<ReplicaRecord> {
@@ -575,7 +576,7 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
     }
     let mut asked = Vec::new();
     for _ in 0..4 {
-        bench.sent.clear();
+        bench.streamed.clear();
         bench.connects.clear();
         bench.wait_for_connect(DAY * 2).expect("a check");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
@@ -592,7 +593,7 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
 #[test]
 fn announcements_leave_at_start_at_each_interval_and_at_stop() {
     let loud = WinsProfile { multicast: Some(MulticastSettings::USUAL), ..nt40() };
-    let mut bench = Bench::new(loud, Vec::new());
+    let mut bench = Bench::with_partners(loud, Vec::new());
     bench.wait(SECOND * 2400);
     bench.give(WinsInput::Stop);
     let said: Vec<(u64, u8, bool)> = bench
@@ -605,7 +606,7 @@ fn announcements_leave_at_start_at_each_interval_and_at_stop() {
         })
         .collect();
     assert_eq!(said, [(0, 6, true), (2400, 6, true), (2400, 6, false)]);
-    assert!(Bench::new(nt40(), Vec::new()).multicast.is_empty());
+    assert!(Bench::with_partners(nt40(), Vec::new()).multicast.is_empty());
 }
 
 fn announce(bench: &mut Bench, up: bool, addresses: &[Ipv4Addr]) {
@@ -619,14 +620,14 @@ fn announce(bench: &mut Bench, up: bool, addresses: &[Ipv4Addr]) {
 #[test]
 fn announced_servers_become_partners_and_going_down_ends_only_those() {
     let finder = WinsProfile { use_found_partners: true, ..nt40() };
-    let mut bench = Bench::new(finder, vec![partner(A)]);
+    let mut bench = Bench::with_partners(finder, vec![partner(A)]);
     let known = |bench: &Bench| -> Vec<Ipv4Addr> {
         bench.server.replication().partners().iter().map(|p| p.address).collect()
     };
     announce(&mut bench, true, &[B, OWN]);
     assert_eq!(known(&bench), [A, B], "never itself");
     assert!(bench.server.replication().partners()[1].push.is_some());
-    assert_eq!(bench.connects[0].1, B, "and it is pulled from");
+    assert_eq!(bench.connects[0].2, B, "and it is pulled from");
     announce(&mut bench, false, &[A]);
     announce(&mut bench, false, &[B]);
     assert_eq!(known(&bench), [A]);
@@ -634,7 +635,7 @@ fn announced_servers_become_partners_and_going_down_ends_only_those() {
         announce(&mut bench, true, &[Ipv4Addr::new(10, 50, 0, n)]);
     }
     assert_eq!(known(&bench).len(), 1 + FOUND_MAX);
-    let mut deaf = Bench::new(nt40(), Vec::new());
+    let mut deaf = Bench::with_partners(nt40(), Vec::new());
     announce(&mut deaf, true, &[B]);
     assert!(known(&deaf).is_empty());
 }
@@ -642,14 +643,14 @@ fn announced_servers_become_partners_and_going_down_ends_only_those() {
 // rule: event/4267-4288
 #[test]
 fn owners_without_records_are_forgotten_at_the_verify_interval() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.feed(A, STRANGER, &[]);
     bench.operate(OperatorAction::PullNow { partner: Some(A) });
     bench.pulled(A, &[up_to(STRANGER, 5)], &[]);
     assert_eq!(bench.maximum(STRANGER), 5);
     bench.wait(nt40().verification_interval + SECOND);
     assert_eq!(bench.maximum(STRANGER), 0);
-    assert!(bench.forgotten.iter().any(|owner| owner.address() == STRANGER));
+    assert!(bench.stored.contains(&StoreOp::ForgetOwner { owner: Owner(STRANGER) }));
     assert!(bench.saw(WinsEvent::OwnerRemoved));
 }
 
@@ -658,16 +659,16 @@ fn owners_without_records_are_forgotten_at_the_verify_interval() {
 #[test]
 fn start_and_changed_values_pull_and_start_notifies_where_told() {
     let eager = Partner::both_ways(A, INTERVAL);
-    let mut bench = Bench::new(nt40(), vec![eager.clone()]);
+    let mut bench = Bench::with_partners(nt40(), vec![eager.clone()]);
     assert_eq!(bench.connects.len(), 1);
     bench.pulled(A, &[], &[]);
     bench.operate(OperatorAction::SetPartners(vec![eager]));
     assert_eq!(bench.connects.len(), 1, "even when nothing changed (Q173942)");
     bench.connects.clear();
     let mut lazy = partner(A);
-    assert!(Bench::new(nt40(), vec![lazy.clone()]).connects.is_empty());
+    assert!(Bench::with_partners(nt40(), vec![lazy.clone()]).connects.is_empty());
     lazy.push.as_mut().unwrap().at_start = true;
-    let mut bench = Bench::new(nt40(), vec![lazy]);
+    let mut bench = Bench::with_partners(nt40(), vec![lazy]);
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
     assert!(matches!(bench.heard_one(conn.stream).body, Body::Notification(_)));
 }
@@ -676,7 +677,7 @@ fn start_and_changed_values_pull_and_start_notifies_where_told() {
 #[test]
 fn pulls_follow_at_each_interval_and_drift_in_sp4() {
     let second = |sp| {
-        let mut bench = Bench::new(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
         assert_eq!(bench.wait_for_connect(DAY), Some(INTERVAL));
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
         bench.heard_one(conn.stream);
@@ -692,7 +693,7 @@ fn pulls_follow_at_each_interval_and_drift_in_sp4() {
 #[test]
 fn a_partner_without_a_start_time_was_an_error_in_40() {
     let logged = |version, sp| {
-        Bench::new(profile(version, sp), vec![partner(A)]).saw(WinsEvent::BadStartTime)
+        Bench::with_partners(profile(version, sp), vec![partner(A)]).saw(WinsEvent::BadStartTime)
     };
     assert!(logged(WinsVersion::Nt40, 3));
     assert!(!logged(WinsVersion::Nt40, 4) && !logged(WinsVersion::Nt351, 0));
@@ -702,23 +703,23 @@ fn a_partner_without_a_start_time_was_an_error_in_40() {
 #[test]
 fn an_impossible_record_ends_the_pull_before_sp4_only() {
     let pull = |sp| {
-        let mut bench = Bench::new(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
+        let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
         let nobody = ReplicaAddresses::SpecialGroup(Vec::new());
         let odd = ReplicaRecord::new(name("CORP#1C"), ScopeId::none(), 1, nobody);
         bench.feed(A, A, &[odd, unique("AFTER#20", 2, 2)]);
-        bench.record("AFTER#20").is_some()
+        bench.get("AFTER#20").is_some()
     };
     assert!(!pull(3) && pull(4));
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.feed(A, A, &[tombstone("DEAD#20", 1, 1)]);
-    let record = bench.record("DEAD#20").unwrap();
+    let record = bench.get("DEAD#20").unwrap();
     assert_eq!((record.kind, record.state), (NameKind::Unique, RecordState::Tombstone));
 }
 
 // rule: assoc/one-outstanding, assoc/timeout
 #[test]
 fn a_partner_that_does_not_answer_is_given_up_after_a_minute() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
     assert_eq!(bench.heard(conn.stream).len(), 1, "one request at a time");
@@ -731,7 +732,7 @@ fn a_partner_that_does_not_answer_is_given_up_after_a_minute() {
 // rule: partner/one-sided, event/4102-4102
 #[test]
 fn a_partnership_known_on_one_side_only_is_logged() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
     bench.say(conn.stream, &Message::stop(conn.handle, StopReason::Error));
@@ -741,11 +742,28 @@ fn a_partnership_known_on_one_side_only_is_logged() {
 /// The map names every owner; it is what partners plan their pulls by.
 #[test]
 fn the_map_holds_every_owner_with_its_maximum() {
-    let mut bench = Bench::new(nt40(), vec![partner(A)]);
-    bench.register("ONE#20", 1, false);
+    let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
+    bench.register(1, "ONE#20", NameKind::Unique);
     bench.feed(A, STRANGER, &[unique("TWO#20", 9, 2)]);
     let conn = bench.associate(A, 1);
     let map: Vec<(Ipv4Addr, u64)> =
         map_of(&mut bench, conn).iter().map(|o| (o.owner, o.version_max)).collect();
     assert_eq!(map, [(OWN, 1), (STRANGER, 9)]);
+}
+
+/// While a holder is asked whether it keeps a name that a replica wants, the replica is nowhere but in
+/// memory. How far pulls came is stored without it, so that a restart pulls it again.
+#[test]
+fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
+    bench.register(7, "DESK", NameKind::Unique);
+    bench.feed(A, A, &[unique("OTHER", 5, 5), unique("DESK", 6, 8), unique("THIRD", 7, 9)]);
+    assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (7, 5));
+    // The next pull does not ask for it again, and does not forget it either.
+    bench.feed(A, A, &[unique("FOURTH", 8, 10)]);
+    assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (8, 5));
+    bench.wait(SimDuration::from_secs(30));
+    let desk = bench.get("DESK").expect("a record");
+    assert!(desk.has_address(host(8)), "nobody answered for the old address");
+    assert_eq!(bench.stored_maximum(A), 8);
 }

@@ -1,30 +1,28 @@
-//! A small laboratory: the memberships of a few nodes, networks with delay, loss, duplicates and cuts, and
+//! On the bench: the memberships of a few nodes, networks with delay, loss, duplicates and cuts, and
 //! a quorum that one node at a time holds. Parts that the membership talks to are played in their simplest
 //! form: an update is applied when its message comes, a snapshot is loaded at once.
 
-use crate::base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use crate::base::{Outbox, SimDuration, SimTime};
 use crate::cluster::membership::Membership;
 use crate::cluster::step::{Notice, Step};
-use crate::cluster::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, ClusterProfile, HaltReason,
-    NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId, NodeSet, Observation, QuorumKind,
-    ResourceId, Update,
-};
+use crate::cluster::tests::lab::{Around, Lab, address, cluster};
+pub use crate::cluster::tests::lab::{millis, secs};
+use crate::cluster::*;
 use crate::wire::cluster::RpcKind;
 use std::collections::{BTreeMap, VecDeque};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 /// What can wait in the laboratory's queue.
 #[derive(Debug)]
-enum Thing {
+pub enum Thing {
+    Deadlines(SimTime),
     Datagram { network: NetworkId, from: NodeId, to: NodeId, bytes: Vec<u8> },
     Arbitrated { node: NodeId, life: u32 },
     Start(NodeId),
 }
 
 /// One node.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct LabNode {
     pub membership: Membership,
     /// Whether the machine runs, the service may not.
@@ -33,7 +31,6 @@ pub struct LabNode {
     pub paused: bool,
     pub halted: Option<HaltReason>,
     pub refused: Option<u32>,
-    pub events: Vec<(SimTime, ClusterEvent)>,
     /// Memberships it was told of: when, epoch, members, owner of the quorum.
     pub noticed: Vec<(SimTime, u64, NodeSet, Option<NodeId>)>,
     /// Messages of the test that came, with their sender and the life in which they came.
@@ -47,16 +44,16 @@ pub struct LabNode {
     life: u32,
 }
 
+pub type MembershipLab = Lab<AroundMembership>;
+
 /// A cluster.
-pub struct Lab {
-    pub config: Arc<ClusterConfig>,
+#[derive(Default)]
+pub struct AroundMembership {
     /// Nodes that are set up otherwise.
     pub others: BTreeMap<NodeId, Arc<ClusterConfig>>,
     /// Joins that fail with this error when they are proposed.
     pub failing: Option<(u32, u32)>,
-    pub now: SimTime,
     pub nodes: Vec<LabNode>,
-    pub chance: Stream,
     /// In thousandths.
     pub loss: u64,
     pub duplicates: u64,
@@ -70,22 +67,20 @@ pub struct Lab {
     pub restart: Option<SimDuration>,
     pub snapshot: usize,
     pub datagrams: u64,
-    queue: BTreeMap<(SimTime, u64), Thing>,
-    order: u64,
-    out: Outbox<ClusterOutput>,
     pub regroups: u32,
 }
 
-pub fn secs(n: u64) -> SimDuration {
-    SimDuration::from_secs(n)
-}
+impl Around for AroundMembership {
+    type Later = Thing;
 
-pub fn millis(n: u64) -> SimDuration {
-    SimDuration::from_millis(n)
-}
+    fn happen(lab: &mut MembershipLab, thing: Thing) {
+        lab.happen(thing);
+    }
 
-fn address(node: NodeId, network: u8) -> Ipv4Addr {
-    Ipv4Addr::new(10, network, 0, node.0)
+    fn deadline(&self) -> Option<(SimTime, Thing)> {
+        let next = self.nodes.iter().filter_map(LabNode::deadline).min()?;
+        Some((next, Thing::Deadlines(next)))
+    }
 }
 
 pub fn set(nodes: &[u8]) -> NodeSet {
@@ -93,66 +88,27 @@ pub fn set(nodes: &[u8]) -> NodeSet {
 }
 
 impl LabNode {
+    fn deadline(&self) -> Option<SimTime> {
+        self.membership.next_deadline().filter(|_| self.up && !self.paused)
+    }
+
     /// Another number for each start of the service, and each end.
     pub fn life(&self) -> u32 {
         self.life
     }
 }
 
-impl Lab {
+impl MembershipLab {
     /// Nodes on some internal networks, with a quorum disk; nothing is started.
-    pub fn new(nodes: u8, networks: u8, profile: ClusterProfile, seed: u64) -> Lab {
-        let node = |n| NodeConfig {
-            name: format!("node-{n}"),
-            addresses: (0..networks).map(|network| Some(address(NodeId(n), network))).collect(),
-        };
-        let network = |n| NetworkConfig { name: format!("net-{n}"), role: NetworkRole::All };
-        let config = ClusterConfig {
-            name: "lab".into(),
-            profile,
-            nodes: (1..=nodes).map(node).collect(),
-            networks: (0..networks).map(network).collect(),
-            disks: Vec::new(),
-            quorum: QuorumKind::Disk(ResourceId(0)),
-            groups: Vec::new(),
-            resources: Vec::new(),
-        };
-        let fresh = |_| LabNode {
-            membership: Membership::default(),
-            up: false,
-            paused: false,
-            halted: None,
-            refused: None,
-            events: Vec::new(),
-            noticed: Vec::new(),
-            got: Vec::new(),
-            lost_disk: false,
-            alone: 0,
-            account: 0,
-            waiting: VecDeque::new(),
-            life: 0,
-        };
-        Lab {
-            config: Arc::new(config),
-            others: BTreeMap::new(),
-            failing: None,
-            now: SimTime::ZERO,
-            nodes: (0..nodes).map(fresh).collect(),
-            chance: Streams::new(seed).stream("lab"),
-            loss: 0,
-            duplicates: 0,
+    pub fn new(nodes: u8, networks: u8, profile: ClusterProfile, seed: u64) -> MembershipLab {
+        let around = AroundMembership {
+            nodes: (0..nodes).map(|_| LabNode::default()).collect(),
             delay: (SimDuration::from_micros(200), SimDuration::from_micros(400)),
-            cuts: Vec::new(),
-            holder: None,
             arbitration: secs(7),
-            restart: None,
             snapshot: 200_000,
-            datagrams: 0,
-            queue: BTreeMap::new(),
-            order: 0,
-            out: Outbox::default(),
-            regroups: 0,
-        }
+            ..AroundMembership::default()
+        };
+        Lab::of(around, cluster(nodes, networks, 0, profile), seed)
     }
 
     pub fn node(&mut self, n: u8) -> &mut LabNode {
@@ -164,11 +120,11 @@ impl Lab {
     }
 
     /// Starts node 1, then the others, and waits until all are members.
-    pub fn assembled(mut self) -> Lab {
+    pub fn assembled(mut self) -> MembershipLab {
         let nodes = self.nodes.len() as u8;
         for n in 1..=nodes {
             self.start(n);
-            let joined = |lab: &Lab| lab.members(n) == (1..=n).map(NodeId).collect();
+            let joined = |lab: &MembershipLab| lab.members(n) == (1..=n).map(NodeId).collect();
             assert!(
                 self.run_until(secs(60), joined),
                 "node {n} is no member: {:?}",
@@ -218,8 +174,8 @@ impl Lab {
     }
 
     /// Changes the set-up before anything is started.
-    pub fn setup(mut self, change: impl FnOnce(&mut ClusterConfig)) -> Lab {
-        change(Arc::make_mut(&mut self.config));
+    pub fn setup(mut self, change: impl FnOnce(&mut ClusterConfig)) -> MembershipLab {
+        change(self.configure());
         self
     }
 
@@ -258,41 +214,15 @@ impl Lab {
         });
     }
 
-    pub fn run(&mut self, span: SimDuration) {
-        self.run_until(span, |_| false);
-    }
-
-    /// Runs until something holds, for at most a span; tells whether it holds.
-    pub fn run_until(&mut self, span: SimDuration, holds: impl Fn(&Lab) -> bool) -> bool {
-        let end = self.now + span;
-        while !holds(self) {
-            let queued = self.queue.keys().next().map(|&(at, _)| at);
-            let awake = |node: &&LabNode| node.up && !node.paused;
-            let timers = self.nodes.iter().filter(awake);
-            let timer = timers.filter_map(|node| node.membership.next_deadline()).min();
-            let Some(next) = queued.into_iter().chain(timer).min().filter(|&at| at <= end) else {
-                self.now = end;
-                return false;
-            };
-            self.now = self.now.max(next);
-            if queued == Some(next) {
-                let (_, thing) = self.queue.pop_first().expect("just seen");
-                self.happen(thing);
-                continue;
-            }
-            for n in 1..=self.nodes.len() as u8 {
-                let node = &self.nodes[n as usize - 1];
-                let due = node.membership.next_deadline().is_some_and(|due| due <= next);
-                if due && node.up && !node.paused {
-                    self.act(NodeId(n), |membership, step| membership.on_deadline(step));
-                }
-            }
-        }
-        true
-    }
-
     fn happen(&mut self, thing: Thing) {
         match thing {
+            Thing::Deadlines(next) => {
+                for n in 1..=self.nodes.len() as u8 {
+                    if self.node(n).deadline().is_some_and(|due| due <= next) {
+                        self.act(NodeId(n), |membership, step| membership.on_deadline(step));
+                    }
+                }
+            }
             Thing::Datagram { network, from, to, bytes } => {
                 let node = self.node(to.0);
                 if node.up && node.paused {
@@ -307,7 +237,7 @@ impl Lab {
                     return;
                 }
                 if there.paused {
-                    return self.later(millis(100), Thing::Arbitrated { node, life });
+                    return self.after(millis(100), Thing::Arbitrated { node, life });
                 }
                 let won = self.holder.is_none_or(|holder| holder == node || !self.defends(holder));
                 if won
@@ -319,7 +249,7 @@ impl Lab {
                 if self.nodes[node.0 as usize - 1].membership.members().is_empty() {
                     match won {
                         true => self.act(node, |membership, step| membership.formed(0, step)),
-                        false => self.later(secs(2), Thing::Start(node)),
+                        false => self.after(secs(2), Thing::Start(node)),
                     }
                 } else {
                     self.act(node, |membership, step| membership.arbitrated(won, step));
@@ -367,11 +297,6 @@ impl Lab {
         assert!(holder, "{me:?} believes in {owner:?}, {:?} holds", self.holder);
     }
 
-    fn later(&mut self, after: SimDuration, thing: Thing) {
-        self.order += 1;
-        self.queue.insert((self.now + after, self.order), thing);
-    }
-
     fn deliver(&mut self, network: NetworkId, from: NodeId, to: NodeId, bytes: &[u8]) {
         let from = address(from, network.0);
         self.act(to, |membership, step| membership.datagram(network, from, bytes, step));
@@ -379,15 +304,12 @@ impl Lab {
 
     /// Lets a node act, and carries out what it asks for.
     pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Step<'_>)) {
-        let mut notices = VecDeque::new();
-        let mut out = std::mem::take(&mut self.out);
-        let config = Arc::clone(self.others.get(&me).unwrap_or(&self.config));
-        let now = Now { time: self.now, wall: WallTime(self.now.nanos()) };
-        let mut step = Step { now, config: &config, me, out: &mut out, notices: &mut notices };
-        act(&mut self.node(me.0).membership, &mut step);
+        let its = Arc::clone(self.others.get(&me).unwrap_or(&self.config));
+        let common = std::mem::replace(&mut self.config, its);
+        let (out, notices) = self
+            .turn(me, |around, step| act(&mut around.nodes[me.0 as usize - 1].membership, step));
+        self.config = common;
         self.world(me, &out);
-        out.clear();
-        self.out = out;
         for notice in notices {
             self.notice(me, notice);
         }
@@ -399,10 +321,6 @@ impl Lab {
                 ClusterOutput::Send { network, to, bytes } => {
                     let to = NodeId(to.octets()[3]);
                     self.transmit(*network, me, to, out.bytes(*bytes));
-                }
-                ClusterOutput::Log(event) => {
-                    let now = self.now;
-                    self.node(me.0).events.push((now, event.clone()));
                 }
                 ClusterOutput::Observe(Observation::RegroupBegan) => self.regroups += 1,
                 _ => {}
@@ -420,7 +338,7 @@ impl Lab {
             if self.chance.below(1000) >= self.loss {
                 let delay = self.chance.duration(self.delay.0, self.delay.1);
                 let bytes = bytes.to_vec();
-                self.later(delay, Thing::Datagram { network, from, to, bytes });
+                self.after(delay, Thing::Datagram { network, from, to, bytes });
             }
         }
     }
@@ -430,7 +348,7 @@ impl Lab {
             Notice::Arbitrate | Notice::NoSponsor => {
                 self.node(me.0).alone += u32::from(notice == Notice::NoSponsor);
                 let life = self.node(me.0).life;
-                self.later(self.arbitration, Thing::Arbitrated { node: me, life });
+                self.after(self.arbitration, Thing::Arbitrated { node: me, life });
             }
             Notice::MembersChanged { members, quorum_owner, .. } => {
                 self.check_notice(me, members, quorum_owner);
@@ -496,7 +414,7 @@ impl Lab {
     pub fn again(&mut self, me: NodeId) {
         self.node(me.0).life += 1;
         if let Some(after) = self.restart {
-            self.later(after, Thing::Start(me));
+            self.after(after, Thing::Start(me));
         }
     }
 }

@@ -1,0 +1,207 @@
+//! The partners of the server on the bench, played by hand: every message in and out is a value.
+
+use super::*;
+use crate::wire::replication::{
+    Body, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, StopReason, VERSION_MINOR_W2K,
+};
+
+/// Its partners.
+pub const A: Ipv4Addr = OTHER;
+pub const B: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 3);
+/// Nobody's partner.
+pub const STRANGER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
+pub const INTERVAL: SimDuration = SimDuration::from_mins(30);
+/// The handle that hand-played peers give out.
+pub const PEER_HANDLE: u32 = 0x77;
+
+pub fn profile(version: WinsVersion, sp: u8) -> WinsProfile {
+    WinsProfile::new(version, sp)
+}
+
+pub fn w2k3() -> WinsProfile {
+    profile(WinsVersion::W2k3, 0)
+}
+
+/// A partner both ways that is not asked before its interval.
+pub fn partner(address: Ipv4Addr) -> Partner {
+    let mut partner = Partner::both_ways(address, INTERVAL);
+    partner.pull.as_mut().unwrap().at_start = false;
+    partner
+}
+
+/// An active unique record of one host.
+pub fn unique(text: &str, version: u64, n: u8) -> ReplicaRecord {
+    let address = ReplicaAddresses::Unique(host(n));
+    ReplicaRecord::new(name(text), ScopeId::none(), version, address)
+}
+
+pub fn tombstone(text: &str, version: u64, n: u8) -> ReplicaRecord {
+    ReplicaRecord { state: ReplicaState::Tombstone, ..unique(text, version, n) }
+}
+
+/// An owner with its highest version, as in a map.
+pub fn up_to(owner: Ipv4Addr, version: u64) -> OwnerRecord {
+    OwnerRecord::new(owner, 0, version)
+}
+
+/// One connection as the peer sees it: the stream and the handle to send.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Conn {
+    pub stream: StreamId,
+    pub handle: u32,
+}
+
+impl Bench {
+    /// A server with these partners, started at ten in the morning.
+    pub fn with_partners(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
+        let mut bench = Bench::stopped(profile);
+        bench.server.replication = replication::Replication::new(partners);
+        bench.server.load(Loaded::default());
+        bench.now.wall = WallTime(0) + SimDuration::from_days(100) + SimDuration::from_hours(10);
+        bench.give(WinsInput::Start);
+        bench
+    }
+
+    /// How far pulls of an owner came, as the database has it.
+    pub fn stored_maximum(&self, of: Ipv4Addr) -> u64 {
+        let last = self.stored.iter().rev().find_map(|op| match op {
+            StoreOp::OwnerMaximum { owner, version } if owner.0 == of => Some(version.0),
+            _ => None,
+        });
+        last.expect("a maximum was stored")
+    }
+
+    pub fn operate(&mut self, action: OperatorAction) {
+        self.give(WinsInput::Operator(action));
+    }
+
+    /// How long until the server does something by itself that opens a connection.
+    pub fn wait_for_connect(&mut self, limit: SimDuration) -> Option<SimDuration> {
+        let start = self.now.time;
+        let end = start + limit;
+        while self.connects.is_empty() {
+            let at = self.server.next_deadline().filter(|&at| at <= end)?;
+            self.wait(at.since(self.now.time));
+        }
+        Some(self.now.time.since(start))
+    }
+
+    pub fn say(&mut self, stream: StreamId, message: &Message) {
+        let mut bytes = Vec::new();
+        message.encode(&mut bytes);
+        self.give(WinsInput::StreamData { stream, bytes: &bytes });
+    }
+
+    /// What was sent on this stream since last asked, in order.
+    pub fn heard(&mut self, stream: StreamId) -> Vec<Message> {
+        let (mine, others) = self.streamed.drain(..).partition(|(on, _)| *on == stream);
+        self.streamed = others;
+        let mine: Vec<(StreamId, Message)> = mine;
+        mine.into_iter().map(|(_, message)| message).collect()
+    }
+
+    pub fn heard_one(&mut self, stream: StreamId) -> Message {
+        let mut all = self.heard(stream);
+        assert_eq!(all.len(), 1, "{all:?}");
+        all.remove(0)
+    }
+
+    /// A peer connects, without a start request.
+    pub fn connect_from(&mut self, peer: Ipv4Addr) -> StreamId {
+        self.accepted += 1;
+        let stream = StreamId(self.accepted);
+        self.give(WinsInput::StreamOpened { stream, peer });
+        stream
+    }
+
+    /// A peer connects and starts an association.
+    pub fn associate(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
+        let stream = self.connect_from(peer);
+        self.say(stream, &Message::start_request(PEER_HANDLE, minor));
+        let answer = self.heard_one(stream);
+        let Body::StartResponse(start) = answer.body else { panic!("{answer:?}") };
+        assert_eq!(answer.handle, PEER_HANDLE);
+        Conn { stream, handle: start.sender_handle }
+    }
+
+    /// The connection the server asked for comes about, and the peer answers its start.
+    pub fn take_connect(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
+        let at = self.connects.iter().position(|(.., to)| *to == peer);
+        let (_, stream, _) = self.connects.remove(at.expect("the server connects to this peer"));
+        self.give(WinsInput::StreamConnected { stream });
+        let request = self.heard_one(stream);
+        let Body::StartRequest(start) = request.body else { panic!("{request:?}") };
+        assert_eq!(request.handle, 0);
+        let handle = start.sender_handle;
+        let conn = Conn { stream, handle };
+        self.opened.push(conn);
+        self.say(stream, &Message::start_response(handle, PEER_HANDLE, minor));
+        conn
+    }
+
+    /// The server pulls: gets this map, and these records for whatever it asks. Returns what it asked for.
+    pub fn pulled(
+        &mut self,
+        peer: Ipv4Addr,
+        map: &[OwnerRecord],
+        records: &[ReplicaRecord],
+    ) -> Vec<OwnerRecord> {
+        let conn = self.take_connect(peer, VERSION_MINOR_W2K);
+        self.pulled_on(conn, map, records)
+    }
+
+    /// The same on an open connection, whose map request is waiting.
+    pub fn pulled_on(
+        &mut self,
+        conn: Conn,
+        map: &[OwnerRecord],
+        records: &[ReplicaRecord],
+    ) -> Vec<OwnerRecord> {
+        let mut asked = Vec::new();
+        while let Some(at) = self.streamed.iter().position(|(on, _)| *on == conn.stream) {
+            let (_, message) = self.streamed.remove(at);
+            assert_eq!(message.handle, PEER_HANDLE);
+            match message.body {
+                Body::MapRequest => {
+                    self.say(conn.stream, &Message::map_response(conn.handle, map.to_vec()));
+                }
+                Body::RecordsRequest(wanted) => {
+                    asked.push(wanted);
+                    let fitting = records
+                        .iter()
+                        .filter(|r| (wanted.version_min..=wanted.version_max).contains(&r.version));
+                    let records = fitting.cloned().collect();
+                    self.say(conn.stream, &Message::records_response(conn.handle, records));
+                }
+                Body::Stop(StopReason::Normal) => break,
+                other => panic!("{other:?}"),
+            }
+        }
+        asked
+    }
+
+    /// The server pulls now, and gets these records of this owner from `peer`.
+    pub fn feed(&mut self, peer: Ipv4Addr, owner: Ipv4Addr, records: &[ReplicaRecord]) {
+        let top = records.iter().map(|record| record.version).max().unwrap_or(0);
+        self.operate(OperatorAction::PullNow { partner: Some(peer) });
+        let map = [up_to(owner, top)];
+        let open =
+            self.streamed.iter().find(|(_, m)| m.body == Body::MapRequest).map(|(on, _)| *on);
+        match self.opened.iter().find(|conn| Some(conn.stream) == open).copied() {
+            Some(conn) => self.pulled_on(conn, &map, records),
+            None => self.pulled(peer, &map, records),
+        };
+    }
+
+    pub fn maximum(&self, owner: Ipv4Addr) -> u64 {
+        self.server.core().names.maximum(Owner(owner)).0
+    }
+
+    /// What the first entry of this kind is about.
+    pub fn about(&self, event: WinsEvent) -> Option<About> {
+        self.seen.iter().find_map(|seen| match seen {
+            Observation::Logged(logged, about) if *logged == event => Some(*about),
+            _ => None,
+        })
+    }
+}
