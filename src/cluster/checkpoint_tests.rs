@@ -257,6 +257,7 @@ fn lab() -> CheckpointLab {
     lab
 }
 
+// cluster rule: Q174070/added, Q174070/online, Q174070/offline, Q174070/changed, Q174070/offline-edit
 #[test]
 fn the_four_conditions() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
@@ -277,6 +278,7 @@ fn the_four_conditions() {
     assert_eq!(lab.saved_value(1), Some(4), "taken offline, it is saved");
 }
 
+// cluster rule: checkpoint/one-signal
 #[test]
 fn a_change_during_a_save_is_saved_too() {
     let mut lab = lab();
@@ -322,6 +324,7 @@ fn many_changes_cost_one_save() {
     assert_eq!(lab.saved_value(1), Some(99));
 }
 
+// cluster rule: checkpoint/open-handle
 #[test]
 fn a_key_that_is_held_open_keeps_what_it_holds_and_event_1024_is_logged() {
     let mut lab = lab();
@@ -337,6 +340,7 @@ fn a_key_that_is_held_open_keeps_what_it_holds_and_event_1024_is_logged() {
     assert_eq!(lab.saved_value(1), Some(2));
 }
 
+// cluster rule: checkpoint/rights
 #[test]
 fn a_key_closed_to_the_service_is_event_1024() {
     let mut lab = lab();
@@ -348,6 +352,7 @@ fn a_key_closed_to_the_service_is_event_1024() {
     assert_eq!(lab.event_ids(), [1024]);
 }
 
+// cluster rule: checkpoint/full-disk
 #[test]
 fn a_full_disk_is_event_1080_and_tried_again() {
     let mut lab = lab();
@@ -377,6 +382,7 @@ fn a_failed_resource_is_not_saved() {
     assert_eq!(lab.get(KEY), Some(1));
 }
 
+// cluster rule: checkpoint/missing-file
 #[test]
 fn a_file_that_is_missing_leaves_the_key_alone() {
     let mut lab = lab();
@@ -484,6 +490,7 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
 }
 
 /// Each has a file of its own, and a restore is no change (SDK: use different keys).
+// cluster rule: checkpoint/shared-key
 #[test]
 fn two_resources_with_one_key_take_what_is_the_others() {
     const S: ResourceId = ResourceId(4);
@@ -561,6 +568,7 @@ fn a_key_that_is_not_there_cannot_be_added() {
 }
 
 /// A model of one word a key: what the file must hold after everything has come to rest.
+// cluster rule: Q174070/offline
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {
     for seed in 0..2000 {

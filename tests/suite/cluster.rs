@@ -54,6 +54,7 @@ fn two_nodes_form_and_join_and_everything_comes_online() {
     assert!(part.has_address(APP_ADDRESS) && part.runs(APP));
 }
 
+// cluster rule: Q174070/generic-service
 #[test]
 fn a_move_takes_the_checkpointed_key_along() {
     let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 2);
@@ -114,6 +115,7 @@ fn the_same_seed_gives_the_same_history() {
     assert_eq!(run(), run());
 }
 
+// cluster rule: Q174956/w2k-wins
 #[test]
 fn a_clustered_wins_knows_its_clients_after_a_failover() {
     let config = config_with_wins(ClusterProfile::w2k(2));
@@ -176,6 +178,7 @@ fn listed(lab: &HandmadeWorld, host: u32) -> usize {
 }
 
 /// Asked of either node: the one that holds the quorum, and the one that has only the list.
+// cluster rule: checkpoint/deleted
 #[test]
 fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
     for asked in 0..2 {
@@ -246,6 +249,7 @@ fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool)
     (events, lab.state(APP_DISK) == ResourceState::Online)
 }
 
+// cluster rule: disk/not-mounted
 #[test]
 fn a_disk_that_cannot_be_mounted_says_why() {
     let media = |error: MediaError| {

@@ -65,6 +65,7 @@ fn the_base_is_sound() {
     expect_added("", "no mistake");
 }
 
+// cluster rule: Q174956/no-wins
 #[test]
 fn wins_under_nt40() {
     expect_changed(
@@ -85,6 +86,7 @@ error: WINS is no resource of an NT 4.0 cluster
     );
 }
 
+// cluster rule: Q174956/no-dhcp
 #[test]
 fn dhcp_under_nt40() {
     expect_changed(
@@ -105,6 +107,7 @@ error: DHCP is no resource of an NT 4.0 cluster
     );
 }
 
+// cluster rule: Q174956/no-dns
 #[test]
 fn dns_under_nt40() {
     expect_changed(
@@ -124,6 +127,7 @@ error: DNS is no resource of an NT 4.0 cluster
     );
 }
 
+// cluster rule: Q174956/never-dns
 #[test]
 fn dns_under_any_version() {
     expect_changed(
@@ -409,6 +413,7 @@ error: no shared disk is called `quorumm`
     );
 }
 
+// cluster rule: quorum/no-dependency
 #[test]
 fn a_quorum_that_depends_on_something() {
     expect_added(
@@ -441,6 +446,7 @@ error: Windows 2000 SP4 has no majority node set
     );
 }
 
+// cluster rule: quorum/local
 #[test]
 fn local_quorum_of_two_nodes() {
     expect_changed(
@@ -504,6 +510,7 @@ error: group `files` has no resource `nane`
     );
 }
 
+// cluster rule: resource/one-group
 #[test]
 fn a_dependency_in_another_group() {
     expect_added(
@@ -520,6 +527,7 @@ error: `name` is in group `files`, not in `print`
     );
 }
 
+// cluster rule: checkpoint/relative
 #[test]
 fn keys_that_cannot_be_checkpointed() {
     expect_added(
@@ -562,6 +570,7 @@ error: `SOFTWARE\inventory` is checkpointed twice for this resource
     );
 }
 
+// cluster rule: service/paths
 #[test]
 fn a_database_on_the_system_disk() {
     expect_added(
@@ -583,6 +592,7 @@ error: `backup_path` is on each node's own disk
     );
 }
 
+// cluster rule: service/paths
 #[test]
 fn a_database_path_without_backslash() {
     expect_added(
@@ -599,6 +609,7 @@ error: `database_path` does not end with a backslash
     );
 }
 
+// cluster rule: service/paths
 #[test]
 fn a_database_on_a_foreign_disk() {
     expect_added(
@@ -615,6 +626,7 @@ error: the resource does not depend on disk Q:
     );
 }
 
+// cluster rule: service/wins-needs
 #[test]
 fn wins_without_disk_and_address() {
     expect_added(
@@ -787,6 +799,7 @@ error: `old` has no adapter on network `office`
     );
 }
 
+// cluster rule: name/needs-address
 #[test]
 fn a_network_name_without_address() {
     expect_changed(
@@ -836,6 +849,7 @@ error: a cluster has one Time Service, and `files/time` is it
     );
 }
 
+// cluster rule: resource/use-network-name
 #[test]
 fn use_network_name_without_a_direct_one() {
     expect_added(
@@ -1597,6 +1611,7 @@ error: `\Software` begins with a backslash; a path is relative to HKEY_LOCAL_MAC
     );
 }
 
+// cluster rule: service/dhcp-needs
 #[test]
 fn dhcp_without_a_name() {
     expect_added(

@@ -37,6 +37,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
     })
 }
 
+// cluster rule: checkpoint/crash
 #[test]
 fn a_crash_takes_the_more_the_later_a_change_is_saved() {
     let lost = values(CRASH).into_iter().map(|delay| {
@@ -75,6 +76,7 @@ fn losses(row: &BTreeMap<String, String>) -> Losses {
 
 /// The table and the chart that README.md shows come out of the sweep that it names. It gives medians of
 /// twenty seeds; with the first alone the order of the designs is the same.
+// cluster rule: Q174956/replicate
 #[test]
 fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best() {
     let folder = tempfile::tempdir().expect("a temporary folder");

@@ -140,6 +140,7 @@ fn a_loss_is_told_by_key_value_node_and_times_wherever_it_is_told() {
     assert!(story(&result).contains(&format!("node-1 loses {text}")), "{}", story(&result));
 }
 
+// cluster rule: Q174070/edit-on-the-owner
 #[test]
 fn an_edit_on_the_wrong_node_is_lost_when_that_one_takes_over() {
     let steps = [
@@ -377,6 +378,7 @@ fn what_is_so_already_is_not_told_as_done() {
     assert_eq!(hit, right);
 }
 
+// cluster rule: disk/chkdsk
 #[test]
 fn a_dirty_volume_is_checked_by_who_takes_it() {
     let moves = step("00:20", "move_group = { group = \"cluster-group\", to = \"node-2\" }");
@@ -400,6 +402,7 @@ fn a_slow_disk_takes_its_time_for_a_checkpoint() {
     assert!(!at_once(&result), "{}", story(&result));
 }
 
+// cluster rule: checkpoint/recovery
 #[test]
 fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
     let steps = [

@@ -164,6 +164,7 @@ offline_group = "naming"
     assert!((590.0..1810.0).contains(&unresolved), "{unresolved} s");
 }
 
+// cluster rule: service/through-the-cluster
 #[test]
 fn its_service_is_started_and_stopped_by_its_cluster() {
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"NAMES\"\n";

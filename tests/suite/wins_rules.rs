@@ -1,19 +1,55 @@
-//! Every documented rule of the WINS server is shown by a test, and a listing says by which.
+//! Every documented rule of the WINS server and the cluster service is shown by a test; listings say by which.
 //!
 //! The rules stand in `tests/wins_rules.txt`. A test names those it shows in a comment directly above it,
 //! `// rule: id, id` or `// rule: prefix/*`; a scenario file does the same with `# rule: id`. A pattern is
 //! for tests that go through every rule of their prefix. What is found is written down in
 //! `docs/wins-rules.md`, refreshed by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
+//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 const REFRESH: &str = "WINSTORM_REFRESH_RULES";
-const RULES: &str = "tests/wins_rules.txt";
-const LISTING: &str = "docs/wins-rules.md";
-/// Rules that may stay without a test, each with its reason in the file: a short list, or it means nothing.
-const NOT_SHOWN_MAX: usize = 30;
+
+/// The rules of one protocol.
+struct Book {
+    rules: &'static str,
+    listing: &'static str,
+    /// Whose rules they are.
+    of: &'static str,
+    /// What a reader of the listing has to know.
+    legend: &'static str,
+    /// What a comment that names some begins with.
+    mark: &'static str,
+    /// With no more than these the file was not read.
+    too_few: usize,
+    /// Rules that may stay without a test, each with its reason: a short list, or it means nothing.
+    not_shown_max: usize,
+}
+
+const BOOKS: [Book; 2] = [
+    Book {
+        rules: "tests/wins_rules.txt",
+        listing: "docs/wins-rules.md",
+        of: "the WINS server",
+        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, R released,\n\
+                 T tombstone.",
+        mark: "rule: ",
+        too_few: 500,
+        not_shown_max: 30,
+    },
+    Book {
+        rules: "tests/cluster_rules.txt",
+        listing: "docs/cluster-rules.md",
+        of: "the cluster service",
+        legend: "Q and KB are articles of the Knowledge Base, SDK the Windows SDK's pages on clusters,\n\
+                 US patents, FTCS-28 the paper of Vogels and others on the design of the service.",
+        mark: "cluster rule: ",
+        too_few: 100,
+        not_shown_max: 8,
+    },
+];
 
 struct Rule {
     id: String,
@@ -38,13 +74,13 @@ fn read(path: &Path) -> String {
 }
 
 /// The rules, and those that no test shows with the reason.
-fn rules() -> (Vec<Rule>, BTreeMap<String, String>) {
+fn rules(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>) {
     let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), BTreeMap::new());
-    for (number, line) in read(&root().join(RULES)).lines().enumerate() {
+    for (number, line) in read(&root().join(book.rules)).lines().enumerate() {
         if line.starts_with('#') || line.trim().is_empty() {
             continue;
         }
-        let at = format!("{RULES}:{}: {line}", number + 1);
+        let at = format!("{}:{}: {line}", book.rules, number + 1);
         if let Some(rest) = line.strip_prefix("not shown: ") {
             let (id, why) = rest.split_once(" | ").unwrap_or_else(|| panic!("{at}"));
             let known = not_shown.insert(id.trim().to_string(), why.trim().to_string());
@@ -96,16 +132,16 @@ fn test_below(lines: &[&str], from: usize) -> Option<String> {
 }
 
 /// Every rule comment of a file.
-fn marks(path: &Path) -> Vec<Mark> {
+fn marks(book: &Book, path: &Path) -> Vec<Mark> {
     let text = read(path);
     let lines: Vec<&str> = text.lines().collect();
     let file = path.strip_prefix(root()).expect("below the root");
     let file = file.display().to_string().replace('\\', "/");
     let scenario = file.ends_with(".toml");
-    let prefix = if scenario { "# rule: " } else { "// rule: " };
+    let prefix = format!("{} {}", if scenario { "#" } else { "//" }, book.mark);
     let mut found = Vec::new();
     for (index, line) in lines.iter().enumerate() {
-        let Some(list) = line.trim().strip_prefix(prefix) else { continue };
+        let Some(list) = line.trim().strip_prefix(&prefix) else { continue };
         let test = match scenario {
             true => Some(String::new()),
             false => test_below(&lines, index + 1),
@@ -134,12 +170,16 @@ fn shown(mark: &Mark) -> String {
     }
 }
 
-fn listing(rules: &[Rule], not_shown: &BTreeMap<String, String>, marks: &[Mark]) -> String {
-    let mut text = String::from(
-        "# What shows which rule of the WINS server\n\n\
-         Written by the test `wins_rules` from `tests/wins_rules.txt` and the comments above the tests.\n\
-         Letters: U unique, G normal group, S special group, M multihomed; A active, R released,\n\
-         T tombstone.\n",
+fn listing(
+    book: &Book,
+    rules: &[Rule],
+    not_shown: &BTreeMap<String, String>,
+    marks: &[Mark],
+) -> String {
+    let mut text = format!(
+        "# What shows which rule of {}\n\n\
+         Written by the test `wins_rules` from `{}` and the comments above the tests.\n{}\n",
+        book.of, book.rules, book.legend
     );
     let mut topic = "";
     for rule in rules {
@@ -163,16 +203,20 @@ fn listing(rules: &[Rule], not_shown: &BTreeMap<String, String>, marks: &[Mark])
 }
 
 /// Everything the tests below look at.
-fn found() -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
-    let (rules, not_shown) = rules();
-    let marks = files().iter().flat_map(|path| marks(path)).collect();
+fn found(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
+    let (rules, not_shown) = rules(book);
+    let marks = files().iter().flat_map(|path| marks(book, path)).collect();
     (rules, not_shown, marks)
 }
 
 #[test]
 fn every_rule_is_shown_by_a_test() {
-    let (rules, not_shown, marks) = found();
-    assert!(rules.len() > 500, "only {} rules", rules.len());
+    BOOKS.iter().for_each(check_rules);
+}
+
+fn check_rules(book: &Book) {
+    let (rules, not_shown, marks) = found(book);
+    assert!(rules.len() > book.too_few, "only {} rules", rules.len());
     let mut wrong = Vec::new();
     for Mark { file, line, pattern, test } in &marks {
         if !rules.iter().any(|rule| covers(pattern, &rule.id)) {
@@ -193,7 +237,7 @@ fn every_rule_is_shown_by_a_test() {
         }
     }
     for id in not_shown.keys().filter(|id| !rules.iter().any(|rule| &rule.id == *id)) {
-        wrong.push(format!("{RULES}: there is no rule {id} to be left out"));
+        wrong.push(format!("{}: there is no rule {id} to be left out", book.rules));
     }
     let left_out = not_shown.iter().filter(|(id, _)| !is_shown(id));
     let mut never = 0;
@@ -202,15 +246,20 @@ fn every_rule_is_shown_by_a_test() {
         println!("not shown: {id}: {why}");
     }
     println!("{} rules, {never} not shown for a reason", rules.len());
-    assert!(never <= NOT_SHOWN_MAX, "{never} rules are not shown; {NOT_SHOWN_MAX} are allowed");
+    let most = book.not_shown_max;
+    assert!(never <= most, "{never} rules are not shown; {most} are allowed");
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
 #[test]
 fn the_listing_is_current() {
-    let (rules, not_shown, marks) = found();
-    let current = listing(&rules, &not_shown, &marks);
-    let path = root().join(LISTING);
+    BOOKS.iter().for_each(check_listing);
+}
+
+fn check_listing(book: &Book) {
+    let (rules, not_shown, marks) = found(book);
+    let current = listing(book, &rules, &not_shown, &marks);
+    let path = root().join(book.listing);
     if std::env::var_os(REFRESH).is_some() {
         fs::create_dir_all(path.parent().expect("a folder")).expect("the folder can be made");
         fs::write(&path, &current).expect("the listing can be written");
@@ -219,7 +268,8 @@ fn the_listing_is_current() {
     let differs = kept.lines().zip(current.lines()).find(|(old, new)| old != new);
     assert!(
         kept == current,
-        "{LISTING} is out of date ({differs:?}); refresh it with {REFRESH}=1 cargo test --test suite wins_rules::"
+        "{} is out of date ({differs:?}); refresh it with {REFRESH}=1 cargo test --test suite wins_rules::",
+        book.listing
     );
 }
 

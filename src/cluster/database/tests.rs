@@ -130,6 +130,7 @@ fn guids_of_two_clusters_differ_and_a_lost_signature_is_a_lost_disk() {
     assert!(matches!(disk.kind, ResourceKind::PhysicalDisk { disk: DiskId(u16::MAX), .. }));
 }
 
+// cluster rule: checkpoint/twice
 #[test]
 fn checkpoints_take_the_next_free_number() {
     let mut database = Database::initial(&config());
@@ -153,6 +154,7 @@ fn checkpoints_take_the_next_free_number() {
     assert_eq!(numbers, [1, 2, 3]);
 }
 
+// cluster rule: quorum/stays, resource/one-group
 #[test]
 fn resources_and_groups_come_and_go() {
     let config = config();

@@ -218,6 +218,7 @@ impl UpdateLab {
     }
 }
 
+// cluster rule: database/order
 #[test]
 fn every_member_applies_the_same_in_the_same_order() {
     for seed in 0..200 {
@@ -227,6 +228,7 @@ fn every_member_applies_the_same_in_the_same_order() {
     }
 }
 
+// cluster rule: database/sender-dies
 #[test]
 fn what_one_survivor_has_all_survivors_have() {
     for seed in 0..3000 {
@@ -236,6 +238,7 @@ fn what_one_survivor_has_all_survivors_have() {
     }
 }
 
+// cluster rule: database/sender-dies
 #[test]
 fn without_succession_of_the_locker_histories_part() {
     let mut profile = ClusterProfile::w2k(4);
@@ -258,6 +261,7 @@ fn a_log_that_is_full_refuses_the_change_everywhere() {
     assert_eq!((lab.refused.as_slice(), lab.applied.concat().len()), ([5033].as_slice(), 0));
 }
 
+// cluster rule: join/sequence
 #[test]
 fn a_join_fails_if_an_update_came_in_between() {
     let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);

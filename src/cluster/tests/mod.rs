@@ -24,6 +24,7 @@ fn a_cluster_forms_and_the_others_join() {
     }
 }
 
+// cluster rule: Q174070/on-the-quorum
 #[test]
 fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     let mut lab = running(2, 1, ClusterProfile::w2k(4), 1);
@@ -41,6 +42,7 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     assert_eq!((lab.online_at(3), lab.get(owner, &key_of(1))), (vec![owner], Some(888)));
 }
 
+// cluster rule: join/database, group/node-dies
 #[test]
 fn a_crash_moves_every_group_to_a_survivor() {
     for nodes in 2..=4 {
@@ -73,6 +75,7 @@ fn an_orderly_stop_moves_every_group_to_a_survivor() {
     }
 }
 
+// cluster rule: quorum/announced
 #[test]
 fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown() {
     let alone_after = |profile: ClusterProfile| {

@@ -4,6 +4,7 @@ use super::*;
 
 const APP: &str = r"Software\App";
 
+// cluster rule: checkpoint/whole-tree
 #[test]
 fn a_restore_replaces_everything() {
     let mut registry = sample();
@@ -141,6 +142,7 @@ fn a_saved_subtree_carries_the_descriptor_that_locks_it() {
     assert!(matches!(again, Err(RegistryError::AccessDenied { .. })));
 }
 
+// cluster rule: checkpoint/name-length
 #[test]
 fn storage_lost_by_restores_corrupts_the_hive() {
     // Q189061, NT 4.0 before SP4.

@@ -8,6 +8,7 @@ fn watched(subtree: bool, filter: WatchFilter) -> (Registry, WatchId) {
     (registry, id)
 }
 
+// cluster rule: checkpoint/one-signal
 #[test]
 fn a_watch_tells_once() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);

@@ -53,6 +53,7 @@ fn refusals_have_their_windows_numbers() {
     assert!(lab.nodes.values().all(|node| node.failover.forwarded.is_empty()));
 }
 
+// cluster rule: group/moving
 #[test]
 fn while_a_group_moves_it_is_not_available() {
     for (profile, error) in [(ClusterProfile::w2k(2), 5012), (ClusterProfile::w2k3(0), 5908)] {
@@ -73,6 +74,7 @@ fn while_a_group_moves_it_is_not_available() {
     }
 }
 
+// cluster rule: resource/persistent-state
 #[test]
 fn wishes_take_dependencies_and_dependents_along_and_outlive_their_node() {
     let mut lab = cluster(2);
@@ -114,6 +116,7 @@ fn an_administrator_fails_a_resource_and_brings_a_failed_one_back() {
     assert_eq!(lab.state(TOP), ResourceState::Online);
 }
 
+// cluster rule: resource/threshold-zero
 #[test]
 fn a_threshold_of_zero_and_initiate_failure_move_a_group_at_once() {
     let mut config = config(2, ClusterProfile::w2k(2));
@@ -124,6 +127,7 @@ fn a_threshold_of_zero_and_initiate_failure_move_a_group_at_once() {
     assert_eq!(lab.owner(G), Some(B));
 }
 
+// cluster rule: group/possible-owners
 #[test]
 fn one_resource_pins_its_group() {
     let mut config = config(2, ClusterProfile::w2k(2));
@@ -151,6 +155,7 @@ fn one_resource_pins_its_group() {
     assert_eq!(lab.owner(G), Some(B));
 }
 
+// cluster rule: group/paused-node
 #[test]
 fn a_paused_node_takes_no_groups_and_keeps_its_own() {
     let mut lab = cluster(3);

@@ -41,6 +41,7 @@ fn an_idle_cluster_of_a_hundred_resources_waits_for_nothing() {
     }
 }
 
+// cluster rule: resource/polls
 #[test]
 fn polls_come_at_whole_intervals_since_the_resource_went_online() {
     // (looks alive, is alive) and the interval at whose next multiple the failure is found.
@@ -68,6 +69,7 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
     assert_eq!(lab.nodes[&A].failover.next_deadline(), None);
 }
 
+// cluster rule: resource/pending
 #[test]
 fn the_pending_time_out_is_the_longest_silence() {
     let mut lab = two();
@@ -102,6 +104,7 @@ fn with_action(action: RestartAction) -> FailoverLab {
     FailoverLab::new(config)
 }
 
+// cluster rule: resource/restart-action, resource/retry
 #[test]
 fn what_is_not_restarted_stays_failed_and_what_never_affects_its_group_is_tried_again() {
     let mut lab = with_action(RestartAction::None);
@@ -125,6 +128,7 @@ fn what_is_not_restarted_stays_failed_and_what_never_affects_its_group_is_tried_
     assert_eq!(lab.state(TOP), ResourceState::Online, "an hour later it is tried again");
 }
 
+// cluster rule: group/threshold
 #[test]
 fn a_group_fails_over_so_often_and_then_stays() {
     for takes_all in [false, true] {
@@ -175,6 +179,7 @@ fn the_count_of_failovers_comes_along_to_a_node_that_joins() {
     assert_eq!((lab.owner(G), lab.state(TOP)), (Some(third), ResourceState::Failed));
 }
 
+// cluster rule: resource/monitor
 #[test]
 fn a_dead_monitor_takes_its_resources_along_silently_before_sp6() {
     for (profile, events) in
@@ -205,6 +210,7 @@ fn a_dead_monitor_takes_its_resources_along_silently_before_sp6() {
     }
 }
 
+// cluster rule: resource/limit
 #[test]
 fn beyond_the_limit_resources_are_refused_or_flap() {
     for enforced in [true, false] {
@@ -262,6 +268,7 @@ fn cycles_and_missing_disks_do_not_start_and_hurt_nobody() {
     assert!(lab.events(1034) > 0);
 }
 
+// cluster rule: checkpoint/before-start
 #[test]
 fn the_planted_mistake_restores_keys_after_the_start() {
     let mut profile = profile();

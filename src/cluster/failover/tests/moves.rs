@@ -18,6 +18,7 @@ fn move_to(node: NodeId) -> Control {
     Control::MoveGroup { group: G, to: Some(node) }
 }
 
+// cluster rule: checkpoint/before-start
 #[test]
 fn everything_goes_online_in_order_with_keys_restored_first() {
     let lab = two();
@@ -31,6 +32,7 @@ fn everything_goes_online_in_order_with_keys_restored_first() {
     assert_eq!(of(" 0").count(), 0);
 }
 
+// cluster rule: resource/order, group/move
 #[test]
 fn a_move_takes_all_offline_then_owns_then_brings_all_online() {
     let mut lab = two();
@@ -58,6 +60,7 @@ fn the_quorum_leaves_last_and_starts_first_in_its_group() {
     assert_eq!(notes, ["save 1", "give 0 true", "restore 1", "watch 1"]);
 }
 
+// cluster rule: group/node-dies
 #[test]
 fn groups_of_a_dead_node_are_claimed_once() {
     for nodes in 2..=4 {
@@ -71,6 +74,7 @@ fn groups_of_a_dead_node_are_claimed_once() {
     }
 }
 
+// cluster rule: resource/dependents
 #[test]
 fn a_restarted_resource_takes_its_dependents_along() {
     let mut lab = two();
@@ -99,6 +103,7 @@ fn failures(lab: &mut FailoverLab, count: usize) -> Vec<NodeId> {
         .collect()
 }
 
+// cluster rule: resource/threshold
 #[test]
 fn the_fourth_failure_in_a_period_moves_the_group_and_the_third_by_the_other_reading() {
     let mut lab = two();
@@ -116,6 +121,7 @@ fn the_fourth_failure_in_a_period_moves_the_group_and_the_third_by_the_other_rea
     assert!(lab.all_online());
 }
 
+// cluster rule: group/failback
 #[test]
 fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     let mut config = config(2, ClusterProfile::w2k(2));
@@ -146,6 +152,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     assert_eq!(lab.owner(G), Some(B));
 }
 
+// cluster rule: group/next-owner
 #[test]
 fn the_next_owner_stands_after_the_present_one_on_the_list() {
     let mut config = config(4, ClusterProfile::w2k(2));

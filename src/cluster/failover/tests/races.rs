@@ -122,6 +122,7 @@ fn when_the_first_heir_cannot_act_the_second_does() {
     assert!(lab.all_online());
 }
 
+// cluster rule: quorum/cluster-group
 #[test]
 fn the_cluster_group_follows_the_quorum() {
     let mut lab = cluster(3);
@@ -133,6 +134,7 @@ fn the_cluster_group_follows_the_quorum() {
     assert!(lab.all_online());
 }
 
+// cluster rule: group/random-owner
 #[test]
 fn in_2003_groups_without_preferred_owners_are_scattered_but_alike_everywhere() {
     let mut profile = ClusterProfile::w2k3(0);

@@ -68,6 +68,7 @@ fn two_nodes_that_stop_at_once_do_not_hand_groups_to_each_other() {
     assert!(lab.updates - before <= 4, "{} changes of owners", lab.updates - before);
 }
 
+// cluster rule: group/shutdown
 #[test]
 fn past_its_time_a_shutdown_cuts_everything_off() {
     let mut profile = ClusterProfile::w2k(0);
@@ -90,6 +91,7 @@ fn past_its_time_a_shutdown_cuts_everything_off() {
     }
 }
 
+// cluster rule: group/service-killed
 #[test]
 fn fixed_builds_kill_a_service_after_three_seconds() {
     for (service_pack, ends) in [(0, false), (2, true)] {

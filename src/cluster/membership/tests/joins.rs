@@ -8,6 +8,7 @@ fn two() -> MembershipLab {
     MembershipLab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()
 }
 
+// cluster rule: join/first
 #[test]
 fn a_node_forms_when_nobody_answers_and_the_next_joins() {
     let mut lab = two();
@@ -19,6 +20,7 @@ fn a_node_forms_when_nobody_answers_and_the_next_joins() {
     assert!(events.iter().all(|&n| n <= 2), "only heard again at the join: {events:?}");
 }
 
+// cluster rule: member/dead
 #[test]
 fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
     for offset in 0..24 {
@@ -42,6 +44,7 @@ fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
     }
 }
 
+// cluster rule: member/interface
 #[test]
 fn one_network_lost_is_no_node_lost() {
     let mut lab = two();
@@ -68,6 +71,7 @@ fn one_network_lost_is_no_node_lost() {
     );
 }
 
+// cluster rule: member/leave
 #[test]
 fn a_leave_is_no_death() {
     let mut lab = two();
@@ -80,6 +84,7 @@ fn a_leave_is_no_death() {
     assert_eq!(lab.node(1).membership.next_deadline(), None, "a node alone has nothing to do");
 }
 
+// cluster rule: member/partition
 #[test]
 fn of_two_that_cannot_talk_the_holder_lives() {
     let mut lab = two();
@@ -184,6 +189,7 @@ fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
     assert!(lab.run_until(secs(400), |lab| lab.nodes[1].refused == Some(5041)));
 }
 
+// cluster rule: join/version
 #[test]
 fn who_is_refused_for_good_is_told_why() {
     let refused = |lab: &mut MembershipLab| {
@@ -211,6 +217,7 @@ fn who_is_refused_for_good_is_told_why() {
     assert_eq!(refused(&mut lab), Some(5893));
 }
 
+// cluster rule: join/password
 #[test]
 fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
     let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
@@ -248,6 +255,7 @@ fn a_join_that_fails_is_tried_some_times() {
     assert!(lab.run_until(secs(120), |lab| lab.nodes[2].refused == Some(5083)));
 }
 
+// cluster rule: join/stale-sponsor
 #[test]
 fn under_nt_one_failed_join_spoils_the_sponsor() {
     let fail_once = |service_pack| {

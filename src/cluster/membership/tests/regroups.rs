@@ -10,6 +10,7 @@ fn four(seed: u64) -> MembershipLab {
     lab
 }
 
+// cluster rule: member/pruning
 #[test]
 fn a_one_way_cut_prunes_one_of_the_two() {
     let mut lab = four(1);
@@ -38,6 +39,7 @@ fn the_holder_of_the_quorum_is_never_pruned() {
     assert_eq!(lab.members(1), set(&[1, 4]));
 }
 
+// cluster rule: member/again
 #[test]
 fn a_second_failure_makes_the_regroup_begin_again() {
     for gap in [1, 100, 5000, 7300, 9000, 12000, 15000, 19000, 20500] {
@@ -53,6 +55,7 @@ fn a_second_failure_makes_the_regroup_begin_again() {
     }
 }
 
+// cluster rule: member/partition
 #[test]
 fn when_the_arbiter_cannot_win_the_next_one_tries() {
     let mut lab = four(1);
@@ -65,6 +68,7 @@ fn when_the_arbiter_cannot_win_the_next_one_tries() {
     }
 }
 
+// cluster rule: member/poison
 #[test]
 fn a_node_that_wakes_from_a_long_pause_is_poisoned() {
     let mut lab = four(1);
@@ -120,6 +124,7 @@ fn the_quorum_goes_to_another_when_its_owner_leaves() {
     }
 }
 
+// cluster rule: quorum/majority
 #[test]
 fn a_majority_node_set_lives_with_more_than_half() {
     let mnes = |n| {
@@ -148,6 +153,7 @@ fn a_majority_node_set_lives_with_more_than_half() {
     assert_eq!(lab.alive(), set(&[1, 2]));
 }
 
+// cluster rule: member/survival
 #[test]
 fn the_rules_of_the_research_system() {
     let rule = |previous: &[u8], now: &[u8]| majority_of_previous(set(previous), set(now));
@@ -166,6 +172,7 @@ fn the_rules_of_the_research_system() {
     assert_eq!(lab.node(4).halted, Some(HaltReason::LostRegroup));
 }
 
+// cluster rule: member/client-network
 #[test]
 fn networks_for_clients_carry_nothing() {
     let mut lab = MembershipLab::new(2, 2, ClusterProfile::nt40(5), 1)
@@ -192,6 +199,7 @@ fn nt_finds_a_death_sooner() {
     assert!(first >= Some(millis(1200)) && last <= Some(millis(3601)), "{first:?} {last:?}");
 }
 
+// cluster rule: member/heartbeat
 #[test]
 fn heartbeats_are_as_many_as_pairs_and_spread_over_the_period() {
     let mut lab = MembershipLab::new(4, 2, ClusterProfile::w2k(3), 1).assembled();

@@ -99,6 +99,7 @@ fn after_any_faults_all_come_together_again() {
     }
 }
 
+// cluster rule: member/pruning
 #[test]
 fn survivors_of_lasting_faults_are_one_clique() {
     let mut ends = [0; 6];

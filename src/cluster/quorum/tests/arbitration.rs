@@ -61,6 +61,7 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
     ended
 }
 
+// cluster rule: quorum/defence
 #[test]
 fn an_owner_that_lives_always_wins_and_nobody_else_does() {
     for seed in seeds(500) {
@@ -80,6 +81,7 @@ fn an_owner_that_lives_always_wins_and_nobody_else_does() {
     }
 }
 
+// cluster rule: quorum/paused-owner
 #[test]
 fn an_owner_paused_longer_than_the_window_loses_to_one_winner() {
     for seed in seeds(400) {
@@ -114,6 +116,7 @@ fn two_never_hold_the_quorum_whatever_the_pause() {
     }
 }
 
+// cluster rule: quorum/defence
 #[test]
 fn a_hasty_challenger_is_caught() {
     let mut profile = ClusterProfile::w2k(1);
@@ -136,6 +139,7 @@ fn two_challengers_need_to_mind_each_others_resets() {
     assert!((0..500).any(is_robbed));
 }
 
+// cluster rule: quorum/least-time
 #[test]
 fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
     let decides = |profile: ClusterProfile| {
@@ -158,6 +162,7 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
 
 /// Q289863: on NT 4.0 the owner of the quorum takes the other's data disk while that still thinks it its own,
 /// and the other takes it back by force.
+// cluster rule: quorum/two-writers
 #[test]
 fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
     let fight = |profile: ClusterProfile| {
@@ -199,6 +204,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
 }
 
 /// Q248663: a node that boots with a dead interconnect takes the quorum from a running one.
+// cluster rule: quorum/booting-node
 #[test]
 fn a_booting_node_takes_the_quorum_on_nt40_only() {
     let boot = |profile: ClusterProfile| {
@@ -213,6 +219,7 @@ fn a_booting_node_takes_the_quorum_on_nt40_only() {
     assert_eq!(boot(ClusterProfile::w2k(0)), (false, true));
 }
 
+// cluster rule: quorum/isolated-owner
 #[test]
 fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
     let isolated = |profile: ClusterProfile, challenged: bool| {
@@ -243,6 +250,7 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
     assert_eq!(isolated(ClusterProfile::w2k3(1), false), Some(0), "nobody wanted it");
 }
 
+// cluster rule: quorum/announced
 #[test]
 fn nobody_waits_for_a_node_that_announced_its_shutdown() {
     let mut lab =
@@ -259,6 +267,7 @@ fn nobody_waits_for_a_node_that_announced_its_shutdown() {
     assert!(lab.now.since(start) < SimDuration::from_millis(20));
 }
 
+// cluster rule: disk/resets
 #[test]
 fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
     let resets = |profile: ClusterProfile| {
@@ -282,6 +291,7 @@ fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
     assert_eq!(resets(ClusterProfile::nt40(4)), 2, "Q234544");
 }
 
+// cluster rule: disk/one-owner
 #[test]
 fn a_disk_of_a_live_owner_is_not_to_be_had() {
     let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("live"));
@@ -301,6 +311,7 @@ fn a_disk_of_a_live_owner_is_not_to_be_had() {
     assert!(lab.nodes[1].disks.is_mounted(DATA_DISK) && !lab.nodes[0].disks.is_held(DATA_DISK));
 }
 
+// cluster rule: quorum/renewal-fails
 #[test]
 fn a_bus_that_fails_ends_the_service_of_the_owner() {
     let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("bus"));

@@ -17,6 +17,7 @@ fn cluster(nodes: u8, seed: u64) -> Cluster {
     cluster
 }
 
+// cluster rule: quorum/majority, quorum/force
 #[test]
 fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
     let mut four = cluster(4, 1);
@@ -88,6 +89,7 @@ fn of_two_that_form_at_once_one_wins_at_most() {
 }
 
 /// Three nodes; power fails at each write, a replica's own included. Afterwards any two hosts are enough.
+// cluster rule: quorum/replicas
 #[test]
 fn any_majority_of_replicas_tells_everything_that_was_logged() {
     let story = |cluster: &mut Cluster| {
@@ -147,6 +149,7 @@ fn another_coordinator_goes_on() {
 }
 
 /// Another host is away each time: the newest of a majority is read, whatever the others kept.
+// cluster rule: quorum/replicas
 #[test]
 fn hosts_come_and_go_and_the_newest_replica_is_read() {
     let mut three = cluster(3, 1);

@@ -67,6 +67,7 @@ fn small(mut profile: ClusterProfile) -> ClusterProfile {
     profile
 }
 
+// cluster rule: log/node-down
 #[test]
 fn what_the_former_finds_is_what_was_written() {
     let profile = small(ClusterProfile::w2k(4));
@@ -75,6 +76,7 @@ fn what_the_former_finds_is_what_was_written() {
     assert!(u64::from(forms) > seeds(100).end * 5, "{forms}");
 }
 
+// cluster rule: log/same-number
 #[test]
 fn keeping_the_earlier_of_two_records_is_found() {
     let mut profile = small(ClusterProfile::w2k(4));

@@ -296,6 +296,7 @@ fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) 
     writes
 }
 
+// cluster rule: log/node-down
 #[test]
 fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
     let (w2k, w2k3) = (ClusterProfile::w2k(4), ClusterProfile::w2k3(0));
@@ -366,6 +367,7 @@ fn chk(cluster: &Cluster) -> String {
     names.next_back().expect("there is one").clone()
 }
 
+// cluster rule: log/damaged
 #[test]
 fn a_missing_or_damaged_log_has_the_documented_end() {
     /// Version, whether the log is there, how the start ends, events.
@@ -406,6 +408,7 @@ fn a_missing_or_damaged_log_has_the_documented_end() {
     }
 }
 
+// cluster rule: log/no-checkpoint
 #[test]
 fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
     let cases: [(ClusterProfile, bool, Result<(), u32>); 6] = [
@@ -439,6 +442,7 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
 }
 
 /// KB 257905: a checkpoint of another time than the log's, restored from a backup, is none.
+// cluster rule: log/checksum
 #[test]
 fn a_checkpoint_of_another_time_is_found_out() {
     let form = |profile: ClusterProfile| {
@@ -457,6 +461,7 @@ fn a_checkpoint_of_another_time_is_found_out() {
 }
 
 /// Q216064: before the checksum a damaged checkpoint destroys the node's own copy, then the other node's.
+// cluster rule: log/checksum
 #[test]
 fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
@@ -480,6 +485,7 @@ fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
 }
 
 /// Q216064: changes made while every node was up are gone when all die, up to the last checkpoint.
+// cluster rule: log/all-up, log/timer
 #[test]
 fn the_log_wins_over_a_newer_copy() {
     let roll_back = |profile: ClusterProfile, hours: u64, wins: bool| {
@@ -501,6 +507,7 @@ fn the_log_wins_over_a_newer_copy() {
     assert_eq!(roll_back(ClusterProfile::w2k(4), 1, false), Some(2));
 }
 
+// cluster rule: log/tombstone
 #[test]
 fn a_tombstone_makes_the_log_invalid() {
     let mut cluster = ten_changes(ClusterProfile::w2k(4));
@@ -510,6 +517,7 @@ fn a_tombstone_makes_the_log_invalid() {
 }
 
 /// KB 258078: what goes around the log loses it: partition in time.
+// cluster rule: log/switches
 #[test]
 fn start_switches_go_around_the_log() {
     for (fix_quorum, no_quorum_logging) in [(true, false), (false, true)] {
@@ -525,6 +533,7 @@ fn start_switches_go_around_the_log() {
 }
 
 /// Q225081, Q257897: with a small log and many changes, some are gone after a failover.
+// cluster rule: log/small
 #[test]
 fn a_full_log_drops_changes_where_the_article_says_so() {
     let lost = |drops: bool| {
@@ -541,6 +550,7 @@ fn a_full_log_drops_changes_where_the_article_says_so() {
     assert_eq!((lost(true), lost(false)), (true, false));
 }
 
+// cluster rule: log/full-disk
 #[test]
 fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     let mut cluster = Cluster::formed(2, ClusterProfile::nt40(6), 3).expect("it forms");
@@ -563,6 +573,7 @@ fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     assert_eq!(cluster.state(0), Some(1));
 }
 
+// cluster rule: log/too-large
 #[test]
 fn a_change_larger_than_the_log_is_refused() {
     let profile = small_log(ClusterProfile::w2k(4));
@@ -572,6 +583,7 @@ fn a_change_larger_than_the_log_is_refused() {
     assert_eq!(cluster.commit(100), Ok(()));
 }
 
+// cluster rule: log/shutdown
 #[test]
 fn a_checkpoint_at_shutdown_is_torn_where_the_article_says_so() {
     let stop = |profile: ClusterProfile| {
@@ -591,6 +603,7 @@ fn a_checkpoint_at_shutdown_is_torn_where_the_article_says_so() {
     assert!(formed.is_err() || state != Some(10), "Q238173: {formed:?} {state:?}");
 }
 
+// cluster rule: log/timer, log/false-report
 #[test]
 fn the_false_report_of_sp5_comes_every_four_hours() {
     let reports = |service_pack: u8| {
@@ -602,6 +615,7 @@ fn the_false_report_of_sp5_comes_every_four_hours() {
     assert_eq!((reports(4), reports(5), reports(6)), (0, 6, 0));
 }
 
+// cluster rule: log/file-name
 #[test]
 fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
     let mut cluster = Cluster::formed(2, small_log(ClusterProfile::w2k(4)), 3).expect("it forms");
@@ -789,6 +803,7 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
 }
 
 /// The owner dies alone, in the middle of an append; or with a change logged that nobody else has.
+// cluster rule: log/same-number
 #[test]
 fn what_a_dead_owner_left_half_done_is_undone() {
     for torn in [true, false] {
