@@ -2,7 +2,7 @@
 //! opens, holds exactly what some prefix of the commits wrote, and no version id comes twice.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm::base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
 use winstorm::sim::disk::{Disk, DiskLoss, DiskParams};
 use winstorm::wins::{
     CommitMode, Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreOp,

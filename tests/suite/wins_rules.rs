@@ -1,4 +1,4 @@
-//! Every documented rule of the WINS server and the cluster service is shown by a test; listings say by which.
+//! Every documented rule of WINS and of the cluster service is shown by a test, and listings say by which.
 //!
 //! The rules stand in `tests/wins_rules.txt`. A test names those it shows in a comment directly above it,
 //! `// rule: id, id` or `// rule: prefix/*`; a scenario file does the same with `# rule: id`. A pattern is
