@@ -13,14 +13,11 @@ pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
         if low != high {
             build.mistake(table.span("by"), "a fault's drift is one value, not a range");
         }
-        let gain = |ppb: i64| {
-            move |host: HostRef, stage: &mut Stage<'_>| {
-                stage.world.clock_drift(host.id(), ppb, stage.sched);
-            }
-        };
         let who = build.words().target(hosts.as_ref()?);
         let says = format!("the clock of {who} gains {}", amounts::ppm(low));
-        Some(Fault::at_each(hosts?, says, gain(low), gain(low.saturating_neg())))
+        Some(Fault::at_each(hosts?, says, move |host, begins, stage| {
+            stage.world.clock_drift(host.id(), if begins { low } else { -low }, stage.sched);
+        }))
     },
 );
 

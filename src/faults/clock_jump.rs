@@ -10,14 +10,12 @@ pub(super) const CLOCK_JUMP: Word<Fault> = table_word(
     |build, table| {
         let hosts = build.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
-        let jump = |by: i64| {
-            move |host: HostRef, stage: &mut Stage<'_>| {
-                stage.world.clock_jump(host.id(), by, stage.sched);
-            }
-        };
         let who = build.words().target(hosts.as_ref()?);
         let says = format!("the clock of {who} jumps by {}", amounts::signed(by));
-        Some(Fault::at_each(hosts?, says, jump(by), jump(by.saturating_neg())).over_at_once())
+        let fault = Fault::at_each(hosts?, says, move |host, begins, stage| {
+            stage.world.clock_jump(host.id(), if begins { by } else { -by }, stage.sched);
+        });
+        Some(fault.over_at_once())
     },
 );
 

@@ -10,16 +10,11 @@ pub(super) const FULL_DISK: Word<Fault> = word(
     |build, entry| {
         let hosts = build.target(&entry.node)?;
         let says = format!("the disk of {} is full", build.words().target(&hosts));
-        let begin = |host: HostRef, stage: &mut Stage<'_>| {
-            stage.hold(host, FULL, 0);
-            stage.world.set_disk_full(host.id(), true, stage.sched);
-        };
-        let end = |host: HostRef, stage: &mut Stage<'_>| {
-            if stage.let_go(host, FULL, 0) {
-                stage.world.set_disk_full(host.id(), false, stage.sched);
+        let fault = Fault::at_each(hosts.clone(), says, |host, begins, stage| {
+            if stage.hold(host, FULL, 0, begins) {
+                stage.world.set_disk_full(host.id(), begins, stage.sched);
             }
-        };
-        let fault = Fault::at_each(hosts.clone(), says, begin, end);
+        });
         build.idle_if(move |build| idle_disks(&hosts, build));
         Some(fault)
     },

@@ -25,8 +25,7 @@ use crate::scenario::document::{Entry, Node};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
-    Build, Fault, HostRef, HostTarget, NODES, Stage, Undo, Word, Words, amounts, off_already,
-    values, word,
+    Build, Fault, HostRef, HostTarget, NODES, Undo, Word, Words, amounts, off_already, values, word,
 };
 
 /// Those most used come first.

@@ -29,7 +29,7 @@ pub(super) fn outage(
                 how => stage.world.kill(host.id(), how, stage.sched),
             }
         }
-        Undo::at_each(|host, stage| stage.let_up(host))
+        Undo::by(|hit, stage| hit.hosts.iter().for_each(|&host| stage.let_up(host)))
     });
     let usual_length = (how == Death::ShutDown).then_some(REBOOT_TAKES);
     let fault = Fault { hosts: Some(hosts), usual_length, ..fault };

@@ -11,15 +11,13 @@ pub(super) const PAUSE: Word<Fault> = word(
     |build, entry| {
         let hosts = build.target(&entry.node)?;
         let says = format!("{} stands still", build.words().target(&hosts));
-        let begin = |host: HostRef, stage: &mut Stage<'_>| {
-            stage.hold(host, PAUSED, 0);
-            stage.world.pause(host.id(), stage.sched);
-        };
-        let end = |host: HostRef, stage: &mut Stage<'_>| {
-            if stage.let_go(host, PAUSED, 0) {
-                stage.world.resume(host.id(), stage.sched);
+        let fault = Fault::at_each(hosts, says, |host, begins, stage| {
+            match stage.hold(host, PAUSED, 0, begins) {
+                true if begins => stage.world.pause(host.id(), stage.sched),
+                true => stage.world.resume(host.id(), stage.sched),
+                false => {}
             }
-        };
-        Some(Fault::at_each(hosts, says, begin, end).needs_power())
+        });
+        Some(fault.needs_power())
     },
 );

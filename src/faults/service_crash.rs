@@ -14,11 +14,12 @@ pub(super) const SERVICE_CRASH: Word<Fault> = table_word(
         build.have_program(&hosts.hosts, &program, service.span);
         let says = format!("{program} on {} crashes", build.words().target(&hosts));
         let same = program.clone();
-        let crash = move |host: HostRef, stage: &mut Stage<'_>| {
-            stage.world.crash_program(host.id(), &program, stage.sched);
-        };
-        let fault = Fault::at_each(hosts, says, crash, |_, _| ()).over_at_once();
-        Some(fault.in_vain(move |hosts, world| {
+        let fault = Fault::at_each(hosts, says, move |host, begins, stage| {
+            if begins {
+                stage.world.crash_program(host.id(), &program, stage.sched);
+            }
+        });
+        Some(fault.over_at_once().in_vain(move |hosts, world| {
             let at_rest = !hosts.is_empty() && hosts.iter().all(|host| rests(*host, &same, world));
             off_already(hosts, world).or(at_rest.then_some("where it does not run"))
         }))

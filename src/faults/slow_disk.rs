@@ -15,15 +15,12 @@ pub(super) const SLOW_DISK: Word<Fault> = table_word(
         let hosts = hosts?;
         let says =
             format!("the disk of {} takes {factor} times as long", build.words().target(&hosts));
-        let begin = move |host: HostRef, stage: &mut Stage<'_>| {
-            stage.hold(host, SLOW, factor);
-            set(host, stage);
-        };
-        let end = move |host: HostRef, stage: &mut Stage<'_>| {
-            stage.let_go(host, SLOW, factor);
-            set(host, stage);
-        };
-        let fault = Fault::at_each(hosts.clone(), says, begin, end);
+        let fault = Fault::at_each(hosts.clone(), says, move |host, begins, stage| {
+            stage.hold(host, SLOW, factor, begins);
+            if let Some(server) = stage.world.host(host.id()).hardware() {
+                server.disk().set_slow(stage.held(host, SLOW).next_back().unwrap_or(1));
+            }
+        });
         build.idle_if(move |build| idle_disks(&hosts, build));
         Some(fault)
     },
@@ -36,9 +33,3 @@ static SLOWER: Spec = spec(
         must("factor", Number(2, 100_000), "How many times as long."),
     ],
 );
-
-fn set(host: HostRef, stage: &Stage<'_>) {
-    if let Some(server) = stage.world.host(host.id()).hardware() {
-        server.disk().set_slow(stage.held(host, SLOW).next_back().unwrap_or(1));
-    }
-}

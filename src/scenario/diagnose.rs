@@ -146,16 +146,10 @@ impl Mistake {
 }
 
 impl Mistakes {
-    /// No mistakes yet in this text, known to people as `path`.
-    pub fn new(path: &str, text: &str, overrides: &[String]) -> Mistakes {
+    /// No mistakes yet in this text, known to people as `path`, nor in those of `--set` and `--vary`.
+    pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Mistakes {
         let (path, text, overrides) = (path.into(), text.into(), overrides.into());
-        Mistakes { path, text, overrides, ..Mistakes::default() }
-    }
-
-    /// With these texts of `--vary`.
-    pub fn varying(mut self, varied: &[String]) -> Mistakes {
-        self.varied = varied.to_vec();
-        self
+        Mistakes { path, text, overrides, varied: varied.to_vec(), ..Mistakes::default() }
     }
 
     /// Adds one.
@@ -418,7 +412,7 @@ mod tests {
     #[test]
     fn remarks_are_told_like_mistakes_and_are_none() {
         let text = "title = 't'\nhost.a.registry = '''\nREGEDIT4\n  [HKEY_X]\n'''\n";
-        let mut found = Mistakes::new("a.toml", text, &[]);
+        let mut found = Mistakes::new("a.toml", text, &[], &[]);
         let (start, end) = (text.find("'''").unwrap() as u32, text.len() as u32 - 1);
         let span = Span { source: 0, start, end };
         let second = found.line_within(span, 2);
@@ -439,7 +433,7 @@ mod tests {
 
     #[test]
     fn the_same_elsewhere_is_told_once_for_each_line_and_never_for_its_own() {
-        let mut found = Mistakes::new("a.toml", "x, x\nx\nx", &["a = 'x'".to_string()]);
+        let mut found = Mistakes::new("a.toml", "x, x\nx\nx", &["a = 'x'".to_string()], &[]);
         let span = |source, start| Span { source, start, end: start + 1 };
         found.add(Mistake::new(span(0, 0), "no x"));
         found.repeat(&[span(0, 0), span(0, 3)]);

@@ -235,6 +235,14 @@ impl Table {
     pub(crate) fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, Unfit>) -> Option<T> {
         read(self.get(key)?.text()?).ok()
     }
+    /// What is read of a key that may be missing. The outer `None`: it has a mistake.
+    pub(crate) fn optional<T>(
+        &self,
+        key: &str,
+        read: impl FnOnce(&Node) -> Option<T>,
+    ) -> Option<Option<T>> {
+        self.get(key).map_or(Some(None), |node| read(node).map(Some))
+    }
     /// A whole number.
     pub(crate) fn count(&self, key: &str) -> Option<u64> {
         match self.get(key)?.value {

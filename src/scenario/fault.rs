@@ -7,7 +7,6 @@ use super::target::HostTarget;
 use super::types::{BundleRef, DurationRange, HostRef};
 use crate::base::{SimDuration, SimTime};
 use crate::sim::{Life, World};
-use std::sync::Arc;
 
 /// A fault.
 #[derive(Debug)]
@@ -98,19 +97,13 @@ impl Fault {
         }
     }
 
-    /// A fault that does this to each of these hosts, and that when it is over.
+    /// A fault that does this to each of these hosts: when it begins (true), and when it is over.
     pub fn at_each(
         hosts: HostTarget,
         says: String,
-        begin: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
-        end: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
+        act: impl Fn(HostRef, bool, &mut Stage<'_>) + Clone + Send + Sync + 'static,
     ) -> Fault {
-        let end = Arc::new(end);
-        let fault = Fault::new(says, move |hit, stage| {
-            hit.hosts.iter().for_each(|&host| begin(host, stage));
-            let end = end.clone();
-            Undo::at_each(move |host, stage| end(host, stage))
-        });
+        let fault = Fault::new(says, move |hit, stage| hit.at_each(stage, act.clone()));
         Fault { hosts: Some(hosts), ..fault }
     }
 

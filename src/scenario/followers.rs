@@ -48,7 +48,7 @@ struct Thing<'a> {
 type Slot = (usize, Option<usize>);
 
 /// A key or value.
-struct Place<'a> {
+struct Token<'a> {
     span: Span,
     thing: Option<usize>,
     text: Option<&'a str>,
@@ -58,9 +58,9 @@ struct Place<'a> {
 }
 
 #[derive(Default)]
-struct File<'a> {
+struct Outline<'a> {
     things: Vec<Thing<'a>>,
-    places: Vec<Place<'a>>,
+    places: Vec<Token<'a>>,
     /// The texts of each table without those of the tables in it, and where it stands.
     tables: Vec<(Vec<&'a str>, Option<Slot>)>,
     /// Keys with a mistake.
@@ -91,7 +91,7 @@ fn drop_followers(root: &Table, shapes: usize, out: &mut Mistakes) {
     if out.len() < 2 || out.len() == shapes {
         return;
     }
-    let mut file = File::read(root);
+    let mut file = Outline::read(root);
     // Names that nothing has, with the places where they stand.
     let mut nobodys: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
     let mut unfit = BTreeSet::new();
@@ -123,9 +123,9 @@ fn drop_followers(root: &Table, shapes: usize, out: &mut Mistakes) {
     nobodys.values().for_each(|places| out.repeat(places));
 }
 
-impl<'a> File<'a> {
-    fn read(root: &'a Table) -> File<'a> {
-        let mut file = File::default();
+impl<'a> Outline<'a> {
+    fn read(root: &'a Table) -> Outline<'a> {
+        let mut file = Outline::default();
         for key in SCENARIO.all_keys() {
             if let Kind::Named(_, Kind::Table(spec)) = key.kind {
                 file.learn(spec);
@@ -154,7 +154,7 @@ impl<'a> File<'a> {
                 }
                 _ => {
                     let (span, slot) = (entry.key_span, file.shell(None));
-                    file.places.push(Place { span, thing: None, text: None, slot, below: None });
+                    file.places.push(Token { span, thing: None, text: None, slot, below: None });
                     file.walk(&entry.node, None, slot);
                 }
             }
@@ -192,7 +192,7 @@ impl<'a> File<'a> {
         // What a table lacks is told at its name.
         let table = entry.node.table().map(|_| (self.tables.len(), None));
         let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
-        self.places.push(Place { span, thing, text, slot: table.unwrap_or(slot), below: None });
+        self.places.push(Token { span, thing, text, slot: table.unwrap_or(slot), below: None });
         self.walk(&entry.node, thing, slot);
     }
 
@@ -223,7 +223,7 @@ impl<'a> File<'a> {
     }
 
     fn walk(&mut self, node: &'a Node, thing: Option<usize>, slot: Slot) {
-        self.places.push(Place { span: node.span, thing, text: node.text(), slot, below: None });
+        self.places.push(Token { span: node.span, thing, text: node.text(), slot, below: None });
         match &node.value {
             Value::Text(text) => self.tables[slot.0].0.push(text),
             Value::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
@@ -236,7 +236,7 @@ impl<'a> File<'a> {
                     let parts = entry.node.table().filter(|_| has_parts);
                     let below = entry.node.table().filter(|_| parts.is_none());
                     let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
-                    self.places.push(Place { span: entry.key_span, thing, text, slot, below });
+                    self.places.push(Token { span: entry.key_span, thing, text, slot, below });
                     match parts {
                         Some(parts) => {
                             for entry in &parts.entries {
@@ -266,7 +266,7 @@ impl<'a> File<'a> {
     }
 
     fn follows(&self, mistake: &Mistake, place: usize) -> bool {
-        let Place { thing, text, slot: (table, _), below, .. } = &self.places[place];
+        let Token { thing, text, slot: (table, _), below, .. } = &self.places[place];
         let broken = |sorts: std::ops::RangeInclusive<Sort>| {
             self.things.iter().any(|other| other.broken && sorts.contains(&other.sort))
         };

@@ -176,3 +176,6 @@ pub const fn data(name: &'static str, doc: &'static str) -> Key {
 pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
     Spec { what, keys, more: &[], choices: &[], brought: Vec::new }
 }
+
+/// The key of the registry that a word is about.
+pub const REGISTRY_KEY: Key = must("key", Kind::Text, "The key, relative to HKLM.");

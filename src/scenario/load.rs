@@ -46,7 +46,7 @@ fn checked(
     varied: &[String],
     read_file: &ReadFile<'_>,
 ) -> Result<(Plan, Table), Mistakes> {
-    let mut mistakes = Mistakes::new(path, text, overrides).varying(varied);
+    let mut mistakes = Mistakes::new(path, text, overrides, varied);
     let mut root = document::parse(text, &mut mistakes);
     if !mistakes.is_empty() {
         // What TOML cannot read leaves holes that would look like mistakes of their own.
@@ -140,7 +140,7 @@ impl SweepPlan {
     /// # Errors
     /// A file that the scenario names has changed since it was checked.
     pub fn combination(&self, index: usize) -> Result<Plan, Mistakes> {
-        let mut mistakes = Mistakes::new(&self.name, &self.text, &[]);
+        let mut mistakes = Mistakes::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
         let plan = match combined(&self.base, &self.axes, &self.combinations[index]) {
             Ok(root) => plan_of(&root, opening_comment(&self.text), &mut mistakes, &read_file),
@@ -163,7 +163,7 @@ impl SweepPlan {
 fn read_scenario(path: &Path) -> Result<(String, String, PathBuf), Mistakes> {
     let name = path.display().to_string();
     let text = read_text(path).map_err(|why| {
-        let mut mistakes = Mistakes::new(&name, "", &[]);
+        let mut mistakes = Mistakes::new(&name, "", &[], &[]);
         let message = format!("cannot read the scenario: {why}");
         mistakes.add(Mistake::new(Span::default(), message));
         mistakes

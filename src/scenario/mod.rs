@@ -60,13 +60,13 @@ pub(crate) use occurrence::{Occurrence, Undo};
 pub use plan::Plan;
 pub use reference::reference;
 pub use registry_file::RegistryFile;
-pub(crate) use registry_file::{Origin, STAYS, Values, known_key, service_key};
+pub(crate) use registry_file::{STAYS, SaidIn, Values, known_key, service_key};
 pub use schema::schema;
-pub(crate) use setup::{Explained, IdleService, IfOwn, Pass, RawWorld, Row, Setup, Sort};
+pub(crate) use setup::{Explained, IdleService, IfOwn, RawWorld, ReadPass, Row, Setup, Sort};
 pub use step::StepPlan;
 pub(crate) use step::{Gone, Step};
 pub use world_plan::{
-    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Part, Parts, RouterPlan,
+    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
     SubnetPlan, WorldPlan,
 };
 

@@ -50,11 +50,6 @@ impl Undo {
     pub fn by(undo: impl FnOnce(&mut Occurrence, &mut Stage<'_>) + 'static) -> Undo {
         Undo(Some(Box::new(undo)))
     }
-
-    /// This at each of the hosts that were hit.
-    pub fn at_each(undo: impl Fn(HostRef, &mut Stage<'_>) + 'static) -> Undo {
-        Undo::by(move |hit, stage| hit.hosts.iter().for_each(|&host| undo(host, stage)))
-    }
 }
 
 impl Occurrence {
@@ -104,6 +99,16 @@ impl Occurrence {
         let name = format!("{}/{}{more}", self.label, self.index);
         let rule = Rule { name, begin: stage.now(), end: SimTime::MAX, effect };
         self.rules.push(stage.world.net.add_rule(rule));
+    }
+
+    /// Does this at each of its hosts: now that it begins (true), and at its end.
+    pub fn at_each(
+        &self,
+        stage: &mut Stage<'_>,
+        act: impl Fn(HostRef, bool, &mut Stage<'_>) + 'static,
+    ) -> Undo {
+        self.hosts.iter().for_each(|&host| act(host, true, stage));
+        Undo::by(move |hit, stage| hit.hosts.iter().for_each(|&host| act(host, false, stage)))
     }
 
     /// Keeps a link or router down until it ends.

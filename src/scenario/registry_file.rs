@@ -27,7 +27,7 @@ impl RegistryFile {
 
 /// Where values of a registry come from.
 #[derive(Copy, Clone)]
-pub enum Origin<'a> {
+pub enum SaidIn<'a> {
     /// The files of a host.
     Host(HostRef),
     /// A step, with the value that says what is written, and the file if it is one.
@@ -39,7 +39,7 @@ pub struct Values<'a> {
     /// They, and nothing else.
     pub registry: Registry,
     /// Where they come from.
-    pub origin: Origin<'a>,
+    pub origin: SaidIn<'a>,
 }
 
 /// A key that is a constant of this program.

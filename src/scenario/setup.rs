@@ -43,7 +43,7 @@ pub trait Setup: Sync {
     fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {}
 
     /// Reads its part of the file, as far as that is due.
-    fn read(&self, build: &mut Build<'_>, pass: Pass) {}
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {}
 
     /// Sets of hosts that it has words for, as messages list them: `domain NAME`.
     fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
@@ -115,7 +115,7 @@ pub type IdleService = (&'static str, &'static str);
 
 /// How far a file is read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Pass {
+pub enum ReadPass {
     /// The network is known, and no host yet: the time to keep addresses from them.
     Ground,
     /// Hosts have addresses, registries and programs: the time for what is made of several.

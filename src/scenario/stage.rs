@@ -67,20 +67,13 @@ impl Stage<'_> {
         self.sched.now()
     }
 
-    /// A fault holds something of a host, as others may too.
-    pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32) {
-        *self.lasting.held.entry((host, what, number)).or_default() += 1;
-    }
-
-    /// A fault lets go of it. Returns whether no other holds it.
-    pub fn let_go(&mut self, host: HostRef, what: &'static str, number: u32) -> bool {
-        let Some(count) = self.lasting.held.get_mut(&(host, what, number)) else { return true };
-        *count -= 1;
-        let is_free = *count == 0;
-        if is_free {
-            self.lasting.held.remove(&(host, what, number));
-        }
-        is_free
+    /// A fault `begins` to hold something of a host, as others may too, or lets go of it. Returns whether
+    /// that is to be acted on: not while another still holds what it lets go of.
+    pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
+        let before = self.lasting.held.remove(&(host, what, number)).unwrap_or(0);
+        let count = if begins { before + 1 } else { before.saturating_sub(1) };
+        self.lasting.held.extend((count > 0).then_some(((host, what, number), count)));
+        begins || count == 0
     }
 
     /// The numbers of what faults hold of a host.
@@ -91,7 +84,7 @@ impl Stage<'_> {
 
     /// Keeps a host down; one that runs starts again when no fault does so any more.
     pub fn keep_down(&mut self, host: HostRef) {
-        self.hold(host, DOWN, 0);
+        self.hold(host, DOWN, 0, true);
         if self.world.host(host.id()).life() != Life::Off {
             self.lasting.to_boot.insert(host);
         }
@@ -99,7 +92,7 @@ impl Stage<'_> {
 
     /// One fault less keeps a host down.
     pub fn let_up(&mut self, host: HostRef) {
-        if self.let_go(host, DOWN, 0) && self.lasting.to_boot.remove(&host) {
+        if self.hold(host, DOWN, 0, false) && self.lasting.to_boot.remove(&host) {
             self.boot(host);
         }
     }

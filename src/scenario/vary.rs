@@ -48,15 +48,11 @@ pub struct Variant {
 impl Axis {
     /// The axis as a part of the plan.
     pub fn plan(&self) -> VaryPlan {
-        let changes = |v: &Variant| {
+        let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
             let set = v.set.iter().map(|(path, _, node)| format!("{path} = {}", write_value(node)));
-            removed.chain(set).collect()
-        };
-        let value = |v: &Variant| VaryValue {
-            name: v.name.clone(),
-            pick: v.pick.clone(),
-            changes: changes(v),
+            let changes = removed.chain(set).collect();
+            VaryValue { name: v.name.clone(), pick: v.pick.clone(), changes }
         };
         VaryPlan { name: self.name.clone(), values: self.variants.iter().map(value).collect() }
     }

@@ -34,21 +34,21 @@ pub struct WorldPlan {
 
 /// Lists, one of each type.
 #[derive(Default, Debug)]
-pub struct Parts(Vec<Box<dyn Part>>);
+pub struct Parts(Vec<Box<dyn PlanPart>>);
 
 /// What a protocol can plan.
-pub trait Part: Any + Debug + Send + Sync {}
-impl<T: Any + Debug + Send + Sync> Part for T {}
+pub trait PlanPart: Any + Debug + Send + Sync {}
+impl<T: Any + Debug + Send + Sync> PlanPart for T {}
 
 impl Parts {
     /// All of one type.
-    pub fn of<T: Part>(&self) -> &[T] {
+    pub fn of<T: PlanPart>(&self) -> &[T] {
         let found = self.0.iter().find_map(|list| <dyn Any>::downcast_ref::<Vec<T>>(&**list));
         found.map_or(&[], Vec::as_slice)
     }
 
     /// The same, to be changed.
-    pub fn of_mut<T: Part>(&mut self) -> &mut Vec<T> {
+    pub fn of_mut<T: PlanPart>(&mut self) -> &mut Vec<T> {
         if !self.0.iter().any(|list| <dyn Any>::is::<Vec<T>>(&**list)) {
             self.0.push(Box::new(Vec::<T>::new()));
         }
@@ -248,12 +248,12 @@ impl WorldPlan {
     }
 
     /// What a protocol has planned for the group of a host.
-    pub fn part_of_group<T: Part>(&self, host: HostRef) -> Option<&T> {
+    pub fn part_of_group<T: PlanPart>(&self, host: HostRef) -> Option<&T> {
         self.parts.of::<Option<T>>().get(self.hosts[host.index()].group.index())?.as_ref()
     }
 
     /// Plans it.
-    pub fn set_part_of_group<T: Part>(&mut self, host: HostRef, part: T) {
+    pub fn set_part_of_group<T: PlanPart>(&mut self, host: HostRef, part: T) {
         let all = self.parts.of_mut();
         all.resize_with(self.groups.len(), || None);
         all[self.hosts[host.index()].group.index()] = Some(part);

@@ -4,7 +4,7 @@ use crate::measure::catalogue;
 use crate::registry::{KeyPath, Value as Data};
 use crate::scenario::document::{Node, Table};
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Spec, data, key, must, spec};
+use crate::scenario::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
 use crate::scenario::parameters::Worded;
 use crate::scenario::{
     Build, Choose, Condition, Edits, Figure, HostTarget, How, JUDGED_NODES, View, Word, amounts,
@@ -93,7 +93,7 @@ static REGISTRY_VALUE: Spec = spec(
     "a registry value",
     &[
         must("on", Hosts, JUDGED_NODES),
-        must("key", Text, "The key, relative to HKLM."),
+        REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key itself."),
         data("data", "What it is. Default: anything."),
         key("absent", Switch, "Whether it is not there. Default false."),
@@ -120,7 +120,7 @@ fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Node) {
 
 /// What a value of the registry must be.
 #[derive(Clone)]
-enum Wanted {
+enum WantedData {
     Absent,
     Present,
     Equals(Data),
@@ -143,24 +143,24 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
         Some(node) if absent => {
             let message = "what is not there has no data";
             build.out.refuse(node.span, message, "leave out `data` or `absent`");
-            Wanted::Absent
+            WantedData::Absent
         }
-        Some(node) => Wanted::Equals(build.registry_data(node)?),
-        None if absent => Wanted::Absent,
-        None => Wanted::Present,
+        Some(node) => WantedData::Equals(build.registry_data(node)?),
+        None if absent => WantedData::Absent,
+        None => WantedData::Present,
     };
     // Data belong to a value; without a name, to the key's default value.
     let value = match &wanted {
-        Wanted::Equals(_) => Some(value.unwrap_or_default()),
+        WantedData::Equals(_) => Some(value.unwrap_or_default()),
         _ => value,
     };
     let (hosts, path) = (hosts?, path?);
     let what = value.as_ref().map_or(path.to_string(), |v| format!("{} of {path}", value_name(v)));
     let on = build.words().target(&hosts);
     let says = match &wanted {
-        Wanted::Absent => format!("{what} is not there on {on}"),
-        Wanted::Present => format!("{what} is there on {on}"),
-        Wanted::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
+        WantedData::Absent => format!("{what} is not there on {on}"),
+        WantedData::Present => format!("{what} is there on {on}"),
+        WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
     };
     let moves = hosts.choose != Choose::All;
     let concerns = move |what: &What| {
@@ -182,14 +182,14 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     }))
 }
 
-fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &Wanted) -> bool {
+fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &WantedData) -> bool {
     let Some(system) = host.system().filter(|_| host.is_up()) else { return false };
     let registry = system.registry();
     match (name, wanted) {
-        (None, wanted) => registry.exists(key) != matches!(wanted, Wanted::Absent),
-        (Some(name), Wanted::Absent) => registry.get(key, name).is_none(),
-        (Some(name), Wanted::Present) => registry.get(key, name).is_some(),
-        (Some(name), Wanted::Equals(data)) => registry.get(key, name) == Some(data),
+        (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
+        (Some(name), WantedData::Absent) => registry.get(key, name).is_none(),
+        (Some(name), WantedData::Present) => registry.get(key, name).is_some(),
+        (Some(name), WantedData::Equals(data)) => registry.get(key, name) == Some(data),
     }
 }
 

@@ -1,11 +1,13 @@
 //! Steps on registries: somebody edits them, as with `regedit`.
 
+use crate::registry::services::SERVICES;
 use crate::registry::{KeyPath, Registry, RegistryError, Rights, Security};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Spec, data, key, must, spec};
+use crate::scenario::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
 use crate::scenario::{
-    Build, Edits, HostTarget, NODES, Step, Word, away, data_of, table_word, value_name,
+    Build, Edits, HostTarget, NODES, SaidIn, Step, Values, Word, away, data_of, known_key,
+    table_word, value_name,
 };
 
 /// Those most used come first.
@@ -25,7 +27,8 @@ pub static STEPS: &[Word<Step>] = &[
             let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
-                build.check_edit(&hosts.hosts, written, None, node?);
+                let origin = SaidIn::Step(node?, None);
+                build.check_edit(&hosts.hosts, &Values { registry: written, origin });
             }
             let what = format!("{} of {path} set to {}", value_name(&name), data_of(&data));
             let fact = Edits(hosts.clone(), Some((path.clone(), name.clone())));
@@ -73,7 +76,10 @@ pub static STEPS: &[Word<Step>] = &[
             let node = table.get("file")?;
             let file = build.reg_text(node);
             let (hosts, file) = (hosts?, file?);
-            build.check_import(&hosts.hosts, &file, node);
+            let (mut written, services) = (Registry::new(), known_key(SERVICES));
+            written.apply_where(&file.contents, |at| at.is_within(&services));
+            let origin = SaidIn::Step(node, Some(&file));
+            build.check_edit(&hosts.hosts, &Values { registry: written, origin });
             let what = if file.path.is_empty() { "a text" } else { &file.path }.to_string();
             let change = move |registry: &mut Registry| {
                 registry.apply(&file.contents);
@@ -88,7 +94,7 @@ static SET: Spec = spec(
     "a registry edit",
     &[
         must("on", Hosts, NODES),
-        must("key", Text, "The key, relative to HKLM."),
+        REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "The data: 7, \"text\", [\"a\", \"b\"], { hex = \"0a ff\" }."),
     ],
@@ -98,7 +104,7 @@ static DELETE: Spec = spec(
     "a registry deletion",
     &[
         must("on", Hosts, NODES),
-        must("key", Text, "The key, relative to HKLM."),
+        REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key itself, with all below it."),
     ],
 );
@@ -107,7 +113,7 @@ static PROTECT: Spec = spec(
     "a change of a key's rights",
     &[
         must("on", Hosts, NODES),
-        must("key", Text, "The key, relative to HKLM."),
+        REGISTRY_KEY,
         must(
             "accounts",
             List(&Text),

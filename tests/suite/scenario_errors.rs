@@ -52,6 +52,14 @@ fn expect_added(added: &str, expected: &str) {
     expect(&format!("{BASE}{added}"), &[], expected);
 }
 
+#[test]
+fn a_service_of_hosts_that_could_not_be_made_is_no_further_mistake() {
+    for name in ["office", "'pc-{2..1}'"] {
+        let text = format!("{BASE}host.{name} = {{ on = 'office', dhcp = true }}");
+        assert_eq!(load("case.toml", &text, &[], &read_file).expect_err(name).len(), 1);
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn a_file_without_an_end_is_a_mistake() {

@@ -3,7 +3,7 @@
 //! The checks read the source as text, line by line, without comments and string literals. Every exception
 //! stands in a table here, with its reason; one that is not needed any more is a failure too.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 

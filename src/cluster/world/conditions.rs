@@ -346,10 +346,7 @@ fn state_word(state: ResourceState) -> &'static str {
 
 fn group_is_online(build: &mut Build<'_>, node: &Node) -> Option<Condition> {
     let (cluster, groups) = build.all_named("group", node.or_key("group")?, Build::group_named)?;
-    let on = match node.keys().get("on") {
-        Some(node) => Some(build.member(cluster, node)?),
-        None => None,
-    };
+    let on = node.keys().optional("on", |node| build.member(cluster, node))?;
     let words = build.words();
     let names: Vec<String> = groups.iter().map(|g| words.group(cluster, *g)).collect();
     let where_to = on.map(|on| words.node(build.plan.cluster(cluster), on));
@@ -458,7 +455,7 @@ fn checkpoint_equals(
 }
 
 fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
-    let found = table.get("resource").map_or(Some(None), |n| build.resource_named(n).map(Some))?;
+    let found = table.optional("resource", |node| build.resource_named(node))?;
     let range = build.count_range(table, ["at_least", "at_most"], true);
     let (cluster, id) = match found {
         Some((cluster, id)) => (cluster, Some(id)),

@@ -128,27 +128,19 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         Group(GroupId),
         Resource(ResourceId),
     }
-    let (cluster, object, what, known): (_, _, _, Vec<&str>) =
-        match (table.get("resource"), table.get("group")) {
-            (Some(node), None) => {
-                let (cluster, resource) = build.resource_named(node)?;
-                let kind = build.plan.cluster(cluster).kind(resource);
-                let mut known = RESOURCE_PROPERTIES.to_vec();
-                if matches!(kind, ResourceKind::IpAddress { .. }) {
-                    known.extend(ADDRESS_PROPERTIES);
-                }
-                (cluster, Object::Resource(resource), "resource", known)
-            }
-            (None, Some(node)) => {
-                let (cluster, group) = build.group_named(node)?;
-                (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
-            }
-            _ => {
-                let message = "a property belongs to one thing";
-                build.out.refuse(span, message, "write `resource` or `group`");
-                return None;
-            }
-        };
+    if table.get("resource").is_some() == table.get("group").is_some() {
+        build.out.refuse(span, "a property belongs to one thing", "write `resource` or `group`");
+        return None;
+    }
+    let (cluster, object, what, known) = if let Some(node) = table.get("resource") {
+        let (cluster, id) = build.resource_named(node)?;
+        let is_ip = matches!(build.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
+        let own: &[&str] = if is_ip { &ADDRESS_PROPERTIES } else { &[] };
+        (cluster, Object::Resource(id), "resource", [&RESOURCE_PROPERTIES, own].concat())
+    } else {
+        let (cluster, group) = build.group_named(table.get("group")?)?;
+        (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
+    };
     let name = table.get("property")?;
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {

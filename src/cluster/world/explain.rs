@@ -1,85 +1,71 @@
 //! Clusters as they are set up, in words: nodes, networks, disks, then group by group what is in it.
 
-use super::plan::{ClusterPlan, ClusterRef};
+use super::grammar::SWITCHES;
+use super::plan::{ClusterPlan, ClusterRef, SharedDiskPlan};
 use crate::cluster::{
-    ClusterConfig, ClusterProfile, ClusterVersion, DiskId, FAILOVER_PERIOD, FAILOVER_THRESHOLD,
-    Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
-    RestartAction, StartSwitches,
+    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD,
+    FAILOVER_THRESHOLD, Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig,
+    ResourceId, ResourceKind, RestartAction, StartSwitches,
 };
 use crate::scenario::amounts::{drawn, plural, size, time};
 use crate::scenario::{Row, Words, changes};
 use crate::wins::world::explain::server_lines;
 
-/// One row for each cluster.
-pub(super) fn clusters(words: &Words<'_>) -> Vec<Row> {
-    let rows = words.plan.clusters().iter();
-    rows.map(|cluster| {
-        let config = &cluster.config;
-        let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
-        let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
-        lines.push(format!("nodes {}", nodes.join(", ")));
-        let networks: Vec<String> =
-            config.networks.iter().map(|n| format!("{} {}", n.name, role(n.role))).collect();
-        lines.push(format!("networks {}", networks.join(", ")));
-        lines.extend(disks(cluster));
-        lines.push(match config.quorum {
-            QuorumKind::Disk(id) => {
-                format!("quorum: resource {}", config.resources[usize::from(id.0)].name)
-            }
-            QuorumKind::Local => "quorum: local".to_string(),
-            QuorumKind::MajorityNodeSet => "quorum: majority node set".to_string(),
-        });
-        let switches = start_switches(&cluster.switches);
-        let with = if switches.is_empty() { switches } else { format!(" with {switches}") };
-        lines.push(format!("service starts {} after boot{with}", drawn(cluster.starts_after)));
-        lines.extend(changes("it has", &cluster.changed));
-        vec![cluster.name.clone(), lines.join("\n")]
-    })
-    .collect()
+/// The row of a cluster.
+pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Row {
+    let config = &cluster.config;
+    let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
+    let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
+    lines.push(format!("nodes {}", nodes.join(", ")));
+    let networks: Vec<String> =
+        config.networks.iter().map(|n| format!("{} {}", n.name, role(n.role))).collect();
+    lines.push(format!("networks {}", networks.join(", ")));
+    lines.extend(disks(cluster));
+    lines.push(match config.quorum {
+        QuorumKind::Disk(id) => {
+            format!("quorum: resource {}", config.resources[usize::from(id.0)].name)
+        }
+        QuorumKind::Local => "quorum: local".to_string(),
+        QuorumKind::MajorityNodeSet => "quorum: majority node set".to_string(),
+    });
+    let switches = start_switches(&cluster.switches);
+    let with = if switches.is_empty() { switches } else { format!(" with {switches}") };
+    lines.push(format!("service starts {} after boot{with}", drawn(cluster.starts_after)));
+    lines.extend(changes("it has", &cluster.changed));
+    vec![cluster.name.clone(), lines.join("\n")]
 }
 
-/// One row for each group.
-pub(super) fn groups(words: &Words<'_>) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for cluster in words.plan.clusters() {
-        let config = &cluster.config;
-        for (place, group) in config.groups.iter().enumerate() {
-            let id = GroupId(place as u16);
-            let own: Vec<&ResourceConfig> =
-                config.resources.iter().filter(|r| r.group == id).collect();
-            let mut policy = Vec::new();
-            if !group.preferred_owners.is_empty() {
-                policy.push(format!("prefers {}", words.nodes(cluster, &group.preferred_owners)));
-            }
-            policy.push(match group.failback {
-                Failback::Prevent => "never goes back".to_string(),
-                Failback::Immediate => "goes back at once".to_string(),
-                Failback::Window { start, end } => {
-                    format!("goes back from {start:02}:00 to {end:02}:00")
-                }
-            });
-            if let Some(threshold) = group.failover_threshold
-                && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
-            {
-                let period = time(group.failover_period);
-                policy.push(format!(
-                    "{} in {period} at most",
-                    plural(threshold as usize, "failover")
-                ));
-            }
-            if !group.online_at_start {
-                policy.push("offline at the start".to_string());
-            }
-            let mut lines = vec![policy.join(", ")];
-            lines.extend(own.iter().map(|resource| one_resource(words, cluster, resource)));
-            let name = match words.plan.clusters().len() {
-                1 => group.name.clone(),
-                _ => format!("{}/{}", cluster.name, group.name),
-            };
-            rows.push(vec![name, lines.join("\n")]);
-        }
+/// The row of a group.
+pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Row {
+    let group = &cluster.config.groups[place];
+    let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
+    let mut policy = Vec::new();
+    if !group.preferred_owners.is_empty() {
+        policy.push(format!("prefers {}", words.nodes(cluster, &group.preferred_owners)));
     }
-    rows
+    policy.push(match group.failback {
+        Failback::Prevent => "never goes back".to_string(),
+        Failback::Immediate => "goes back at once".to_string(),
+        Failback::Window { start, end } => {
+            format!("goes back from {start:02}:00 to {end:02}:00")
+        }
+    });
+    if let Some(threshold) = group.failover_threshold
+        && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
+    {
+        let period = time(group.failover_period);
+        policy.push(format!("{} in {period} at most", plural(threshold as usize, "failover")));
+    }
+    if !group.online_at_start {
+        policy.push("offline at the start".to_string());
+    }
+    let mut lines = vec![policy.join(", ")];
+    lines.extend(own.map(|resource| one_resource(words, cluster, resource)));
+    let name = match words.plan.clusters().len() {
+        1 => group.name.clone(),
+        _ => format!("{}/{}", cluster.name, group.name),
+    };
+    vec![name, lines.join("\n")]
 }
 
 fn role(role: NetworkRole) -> &'static str {
@@ -92,18 +78,13 @@ fn role(role: NetworkRole) -> &'static str {
 }
 
 fn disks(cluster: &ClusterPlan) -> Option<String> {
-    let disks = cluster.config.disks.iter().zip(&cluster.disks);
-    let texts: Vec<String> = disks
-        .map(|(disk, plan)| {
-            let dirty = if plan.dirty { ", dirty" } else { "" };
-            let check = plan.chkdsk.map_or(String::new(), |c| format!(", checked in {}", time(c)));
-            let size = size(plan.platter.capacity);
-            format!(
-                "{} ({}:, {size}, signature {:08X}{check}{dirty})",
-                disk.name, disk.letter, disk.signature
-            )
-        })
-        .collect();
+    let one = |(DiskConfig { name, letter, signature }, plan): (&_, &SharedDiskPlan)| {
+        let dirty = if plan.dirty { ", dirty" } else { "" };
+        let check = plan.chkdsk.map_or(String::new(), |c| format!(", checked in {}", time(c)));
+        let size = size(plan.platter.capacity);
+        format!("{name} ({letter}:, {size}, signature {signature:08X}{check}{dirty})")
+    };
+    let texts = Vec::from_iter(cluster.config.disks.iter().zip(&cluster.disks).map(one));
     (!texts.is_empty()).then(|| format!("disks {}", texts.join(", ")))
 }
 
@@ -215,13 +196,9 @@ impl Words<'_> {
 }
 
 pub(crate) fn start_switches(switches: &StartSwitches) -> String {
-    let words = [
-        (switches.fix_quorum, "fixquorum"),
-        (switches.no_quorum_logging, "noquorumlogging"),
-        (switches.reset_quorum_log, "resetquorumlog"),
-        (switches.force_quorum.is_some(), "forcequorum"),
-    ];
-    words.iter().filter(|(on, _)| *on).map(|(_, word)| *word).collect::<Vec<_>>().join(", ")
+    let on = [switches.fix_quorum, switches.no_quorum_logging, switches.reset_quorum_log];
+    let alone = SWITCHES.into_iter().zip(on).filter_map(|(word, on)| on.then_some(word));
+    Vec::from_iter(alone.chain(switches.force_quorum.map(|_| "forcequorum"))).join(", ")
 }
 
 /// A version and its service pack: `NT 4.0 SP6`.

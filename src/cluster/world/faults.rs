@@ -177,13 +177,9 @@ fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
     let fault = Fault::new(says, move |hit, stage| {
         let Some(scope) = scope else {
             hit.silences_hosts(stage.world);
-            for &host in &hit.hosts {
-                stage.hold(host, ADAPTER, u32::from(network.0));
-                stage.world.set_adapter(host.id(), network, false, stage.sched);
-            }
-            return Undo::at_each(move |host, stage| {
-                if stage.let_go(host, ADAPTER, u32::from(network.0)) {
-                    stage.world.set_adapter(host.id(), network, true, stage.sched);
+            return hit.at_each(stage, move |host, begins, stage| {
+                if stage.hold(host, ADAPTER, u32::from(network.0), begins) {
+                    stage.world.set_adapter(host.id(), network, !begins, stage.sched);
                 }
             });
         };
@@ -203,9 +199,7 @@ const CABLE: &str = "cable";
 
 fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Stage<'_>) {
     for host in &hit.hosts {
-        if out {
-            stage.hold(*host, CABLE, 0);
-        } else if !stage.let_go(*host, CABLE, 0) {
+        if !stage.hold(*host, CABLE, 0, out) {
             continue;
         }
         let hosts = &stage.world.clusters()[cluster.index()].spec().hosts;
@@ -232,9 +226,7 @@ fn disks(
         let disks = disks.clone();
         let set_all = move |begins, stage: &mut Stage<'_>| {
             for disk in &disks {
-                if begins {
-                    stage.hold(first, what, disk.0.into());
-                } else if !stage.let_go(first, what, disk.0.into()) {
+                if !stage.hold(first, what, disk.0.into(), begins) {
                     continue;
                 }
                 // As they stand on the bus now.

@@ -10,7 +10,7 @@ use crate::nameserver::world::install_clustered_wins;
 use crate::scenario::document::{Span, text_node};
 use crate::scenario::grammar::Brought;
 use crate::scenario::{
-    Build, Explained, HostRef, HostTarget, IfOwn, Pass, Plan, RawWorld, Setup, Sort, Words,
+    Build, Explained, HostRef, HostTarget, IfOwn, Plan, RawWorld, ReadPass, Setup, Sort, Words,
     WorldPlan,
 };
 use crate::sim::HostId;
@@ -35,11 +35,11 @@ impl Setup for ClusterSetup {
         (table == "cluster").then_some(Sort::Joined)
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: Pass) {
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
         match pass {
-            Pass::Ground => build.reserve_virtual_addresses(),
-            Pass::Joined => build.clusters(),
-            Pass::Settings => build.clustered_servers(),
+            ReadPass::Ground => build.reserve_virtual_addresses(),
+            ReadPass::Joined => build.clusters(),
+            ReadPass::Settings => build.clustered_servers(),
         }
     }
 
@@ -80,8 +80,11 @@ impl Setup for ClusterSetup {
     }
 
     fn explain(&self, plan: &Plan, said: &mut Explained) {
-        said.behind_hosts.push(("clusters", explain::clusters(&Words { plan })));
-        said.behind_hosts.push(("cluster groups", explain::groups(&Words { plan })));
+        let (words, all) = (&Words { plan }, plan.clusters().iter());
+        let clusters = all.clone().map(|cluster| explain::cluster(words, cluster)).collect();
+        let groups =
+            all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(words, c, at)));
+        said.behind_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
     }
 
     fn join(&self, RawWorld { plan, world, sched, actor_names }: &mut RawWorld<'_>) {

@@ -12,7 +12,7 @@ use crate::registry::KeyPath;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Key, Spec, key, must, spec};
+use crate::scenario::grammar::{Key, REGISTRY_KEY, Spec, key, must, spec};
 use crate::scenario::{Build, Gone, Stage, Step, Word, amounts, table_word, values, word};
 use crate::sim::{HostId, World};
 use std::sync::Arc;
@@ -122,7 +122,7 @@ pub static STEPS: &[Word<Step>] = &[
             let what = format!("{whose} gets a checkpoint of {key}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
             let step = ask(build, cluster, through, what, control, |_| None);
-            Some(step.tells(Checkpoint(key)))
+            Some(step.tells(AddedKey(key)))
         },
     ),
     table_word(
@@ -181,7 +181,7 @@ pub static STEPS: &[Word<Step>] = &[
 ];
 
 /// A key comes to the checkpoints of some resource.
-struct Checkpoint(KeyPath);
+struct AddedKey(KeyPath);
 
 static MOVE_GROUP: Spec = spec(
     "a move of a group",
@@ -193,11 +193,7 @@ static MOVE_GROUP: Spec = spec(
 );
 static CHECKPOINT: Spec = spec(
     "a registry checkpoint",
-    &[
-        must("resource", Ref("resource"), "The resource."),
-        must("key", Text, "The key, relative to HKLM."),
-        THROUGH,
-    ],
+    &[must("resource", Ref("resource"), "The resource."), REGISTRY_KEY, THROUGH],
 );
 static QUORUM_LOG: Spec = spec(
     "a size of the quorum log",
@@ -309,10 +305,7 @@ pub(super) fn through(build: &mut Build<'_>, cluster: ClusterRef, table: &Table)
 
 fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let (cluster, group) = build.group_named(table.get("group")?)?;
-    let to = match table.get("to") {
-        Some(node) => Some(build.member(cluster, node)?),
-        None => None,
-    };
+    let to = table.optional("to", |node| build.member(cluster, node))?;
     let through = through(build, cluster, table);
     let words = build.words();
     let there = to.map(|to| words.node(build.plan.cluster(cluster), to));
@@ -363,7 +356,7 @@ impl Build<'_> {
         let keys = &resource.checkpoints;
         let is = |key: &&String| KeyPath::parse(key).is_ok_and(|key| key == path);
         // One that a step adds is as good; whether it is there at that time, the run shows.
-        let added = self.plan.facts::<Checkpoint>().any(|(_, checkpoint)| checkpoint.0 == path);
+        let added = self.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
         if !added && !keys.iter().any(|key| is(&key)) {
             let mistake = Mistake::new(node.span, format!("`{path}` is not checkpointed"));
             let name = &resource.name;

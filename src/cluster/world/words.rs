@@ -23,7 +23,7 @@ words! { Survival {
 } }
 
 /// Mistakes that can be planted.
-const PLANTED: &[&str] = &[
+const PLANTED: [&str; 5] = [
     "late-rearm",
     "restore-after-online",
     "keeps-earlier-record",
@@ -32,20 +32,16 @@ const PLANTED: &[&str] = &[
 ];
 
 impl Setting for Planted {
-    const WRITTEN: Written = Written::Only(List(&Word(PLANTED)));
+    const WRITTEN: Written = Written::Only(List(&Word(&PLANTED)));
     fn read(node: &Node) -> Option<Planted> {
-        let mut planted = Planted::default();
-        for item in node.items() {
-            *match item.text()? {
-                "late-rearm" => &mut planted.late_rearm,
-                "restore-after-online" => &mut planted.restore_after_online,
-                "keeps-earlier-record" => &mut planted.keeps_earlier_record,
-                "hasty-challenger" => &mut planted.hasty_challenger,
-                "no-locker-succession" => &mut planted.no_locker_succession,
-                _ => return None,
-            } = true;
-        }
-        Some(planted)
+        let on = PLANTED.map(|word| node.items().iter().any(|item| item.text() == Some(word)));
+        Some(Planted {
+            late_rearm: on[0],
+            restore_after_online: on[1],
+            keeps_earlier_record: on[2],
+            hasty_challenger: on[3],
+            no_locker_succession: on[4],
+        })
     }
 }
 

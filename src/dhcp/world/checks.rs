@@ -194,9 +194,7 @@ fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
 /// Subnets with clients whose broadcasts no server answers.
 fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
     let stands_on = |hosts: &[HostRef], subnet: SubnetId| {
-        hosts.iter().map(|host| &plan.hosts[host.index()]).any(|host| {
-            host.subnet == subnet || host.interfaces.iter().any(|other| other.subnet == subnet)
-        })
+        hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();

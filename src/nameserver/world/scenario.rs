@@ -13,7 +13,7 @@ use crate::scenario::document::{Span, Table, text_node};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Brought, key};
 use crate::scenario::{
-    Build, Explained, FaultPlan, HostRef, IdleService, IfOwn, Pass, Plan, Protocol, RawWorld,
+    Build, Explained, FaultPlan, HostRef, IdleService, IfOwn, Plan, Protocol, RawWorld, ReadPass,
     Setup, Sort, Values, Words, WorldPlan, host_row,
 };
 use crate::wins::world::explain::server_lines;
@@ -136,11 +136,11 @@ impl Setup for NameSetup {
         build.plan.groups[group.index()].are_clients |= is_client;
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: Pass) {
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
         match pass {
-            Pass::Ground => build.domains(),
-            Pass::Joined => {}
-            Pass::Settings => {
+            ReadPass::Ground => build.domains(),
+            ReadPass::Joined => {}
+            ReadPass::Settings => {
                 for (host, table) in build.first_hosts() {
                     build.client(host, table.inner("nbt"));
                     let Some(mut wins) = build.plan.own_wins(host).cloned() else { continue };

@@ -3,6 +3,7 @@
 use super::NbtNews;
 use super::has_all_names;
 use super::witness::NbtWitness;
+use super::words::{ASKED_NAME, WHO_ASKS};
 use crate::base::{Odds, SimDuration};
 use crate::measure::lookups::Answer;
 use crate::nbt::NameState;
@@ -71,10 +72,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("lookup_time", Table(&LOOKUP_TIME), "How long look-ups take, whatever they come to."),
         "How long people stare at an hourglass before a folder opens, or an error appears.",
         |build, table| {
-            let name = match table.get("name") {
-                Some(node) => Some(build.lookup_target(node)?.name),
-                None => None,
-            };
+            let name = table.optional("name", |node| Some(build.lookup_target(node)?.name))?;
             let within = build.bounds(table, "the time of a look-up", table.start());
             let hosts = build.askers(table);
             let what = name.map_or("look-ups".into(), |name| format!("look-ups of {name}"));
@@ -200,8 +198,8 @@ const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 static HOSTS_RESOLVE: Spec = spec(
     "a resolution",
     &[
-        must("name", Text, "A host, or a NetBIOS name with its suffix."),
-        key("hosts", Hosts, "Who asks. Default: every client."),
+        ASKED_NAME,
+        WHO_ASKS,
         key("address", HostOrAddress, "Default: the address its holder has at that moment."),
     ],
 );
@@ -214,7 +212,7 @@ static LOOKUP_SUCCESS: Spec = spec(
             Interval,
             "In each window of this length; half of them may not be without look-ups. Default: the whole period.",
         ),
-        key("hosts", Hosts, "Who asks. Default: every client."),
+        WHO_ASKS,
     ],
 );
 static LOOKUP_TIME: Spec = spec(
@@ -223,15 +221,12 @@ static LOOKUP_TIME: Spec = spec(
         key("at_most", Duration, "Not more than this."),
         key("at_least", Duration, "Not less."),
         key("name", Text, "A host, or a NetBIOS name with its suffix. Default: any."),
-        key("hosts", Hosts, "Who asks. Default: every client."),
+        WHO_ASKS,
     ],
 );
 static ANSWERS: Spec = spec(
     "a limit on answers",
-    &[
-        must("at_most", Amount, "How many, or which share of all look-ups."),
-        key("hosts", Hosts, "Who asks. Default: every client."),
-    ],
+    &[must("at_most", Amount, "How many, or which share of all look-ups."), WHO_ASKS],
 );
 static CURRENT_SERVER: Spec = spec(
     "a server in use",
@@ -247,8 +242,8 @@ static REGISTERED: Spec = spec(
 static ANSWER: Spec = spec(
     "an answer",
     &[
-        must("name", Text, "A host, or a NetBIOS name with its suffix."),
-        key("hosts", Hosts, "Who asks. Default: every client."),
+        ASKED_NAME,
+        WHO_ASKS,
         key("contains", List(&HostOrAddress), "Among the answer."),
         key("lacks", List(&HostOrAddress), "Not in the answer."),
         key("starts_with", List(&HostOrAddress), "The answer begins so."),

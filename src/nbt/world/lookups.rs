@@ -2,6 +2,7 @@
 
 use super::promised::{LookupTarget, NamesAsked};
 use super::steps::mute;
+use super::words::ASKED_NAME;
 use super::{NbtNews, has_all_names};
 use crate::base::{SimDuration, Stream};
 use crate::nbt::NbtInput;
@@ -95,17 +96,11 @@ static LOOKUPS: Spec = spec(
     ],
 );
 
-static ONE_LOOKUP: Spec = spec(
-    "a look-up",
-    &[
-        must("host", Hosts, "Who asks."),
-        must("name", Text, "A host, or a NetBIOS name with its suffix."),
-    ],
-);
+static ONE_LOOKUP: Spec = spec("a look-up", &[must("host", Hosts, "Who asks."), ASKED_NAME]);
 
 /// How gaps between look-ups are distributed.
 #[derive(Copy, Clone)]
-enum Law {
+enum GapLaw {
     /// Exponentially (independent users).
     Exponential,
     /// Evenly from zero to twice the mean.
@@ -114,12 +109,12 @@ enum Law {
     Fixed,
 }
 
-impl Law {
+impl GapLaw {
     fn gap(self, mean: SimDuration, stream: &mut Stream) -> SimDuration {
         match self {
-            Law::Exponential => stream.exponential(mean),
-            Law::Uniform => stream.duration(SimDuration::ZERO, mean * 2),
-            Law::Fixed => mean,
+            GapLaw::Exponential => stream.exponential(mean),
+            GapLaw::Uniform => stream.duration(SimDuration::ZERO, mean * 2),
+            GapLaw::Fixed => mean,
         }
     }
 }
@@ -138,9 +133,9 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     }
     targets.dedup();
     let (law, usual) = match table.text("law") {
-        Some("uniform") => (Law::Uniform, "on average, evenly from none to twice that"),
-        Some("fixed") => (Law::Fixed, "exactly"),
-        _ => (Law::Exponential, "on average"),
+        Some("uniform") => (GapLaw::Uniform, "on average, evenly from none to twice that"),
+        Some("fixed") => (GapLaw::Fixed, "exactly"),
+        _ => (GapLaw::Exponential, "on average"),
     };
     let every = table.parse("every", values::interval)?;
     let use_cache = table.switch("cache").unwrap_or(true);
@@ -155,7 +150,7 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     );
     // The first comes as if they had been at it for ever.
     let first = move |stream: &mut Stream| match law {
-        Law::Fixed => from + stream.duration(SimDuration::ZERO, every),
+        GapLaw::Fixed => from + stream.duration(SimDuration::ZERO, every),
         law => from + law.gap(every, stream),
     };
     let all = targets.clone();

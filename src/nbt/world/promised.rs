@@ -29,7 +29,7 @@ pub struct LookupTarget {
 pub struct NamesAsked(pub Vec<LookupTarget>);
 
 /// A name comes to a host, or to an address by hand; the switch says whether it is a group's.
-pub struct Named(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
+pub struct Given(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
 
 /// Somebody deletes a record or gives the name up.
 pub struct GivenUp(pub NetbiosName);
@@ -131,11 +131,11 @@ impl Plan {
             let Some(wins) = self.wins_of(server) else { continue };
             let mappings = wins.statics.iter().flat_map(|one| self.names_given(server, one));
             let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
-            for Named(name, group, by) in mappings.chain(files) {
+            for Given(name, group, by) in mappings.chain(files) {
                 tell(name, group, by.map_err(|address| (address, SimTime::ZERO)));
             }
         }
-        for (at, Named(name, group, by)) in self.facts() {
+        for (at, Given(name, group, by)) in self.facts() {
             tell(*name, *group, by.map_err(|address| (address, at)));
         }
     }

@@ -11,7 +11,7 @@ use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Node, Span, Table};
 use crate::scenario::parameters::set_parameters;
 use crate::scenario::{
-    Build, Changed, HostProfile, HostRef, Origin, STAYS, Values, in_capitals, known_key, values,
+    Build, Changed, HostProfile, HostRef, STAYS, SaidIn, Values, in_capitals, known_key, values,
 };
 use crate::wire::name_service::NodeType;
 use crate::wire::{Suffix, WrittenName};
@@ -123,7 +123,7 @@ impl Build<'_> {
         let registry = &said.registry;
         let key = known_key(netbt::PARAMETERS);
         let reading = NetBtSettings::read(registry);
-        self.unusable(Origin::Host(host), &reading.mistakes);
+        self.unusable(SaidIn::Host(host), &reading.mistakes);
         self.unread(&said, &netbt::READS);
         let NetBtSettings { parameters, servers } = reading.is;
         for name in NetBtParameters::NAMES {
@@ -137,7 +137,7 @@ impl Build<'_> {
             } else if let Some(number) = value.as_dword() {
                 if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
                     let message = format!("`{name}` is {number}");
-                    let mistake = self.at_value(Origin::Host(host), &key, name, message);
+                    let mistake = self.at_value(SaidIn::Host(host), &key, name, message);
                     self.out.add(mistake.hint(allowed));
                 }
                 plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });

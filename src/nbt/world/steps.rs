@@ -1,7 +1,7 @@
 //! What services, users and other software do with NetBIOS names.
 
 use super::lookups::LOOKUP;
-use super::promised::{GivenUp, Named};
+use super::promised::{Given, GivenUp};
 use crate::nbt::{NameKind, NbtInput};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
@@ -44,7 +44,7 @@ pub static STEPS: &[Word<Step>] = &[
                 let input = NbtInput::AddName { name, kind };
                 stage.world.ask(host.id(), input, stage.sched);
             });
-            Some(step.tells(Named(name, group, Ok(host))))
+            Some(step.tells(Given(name, group, Ok(host))))
         },
     ),
     table_word(
@@ -105,7 +105,7 @@ pub static STEPS: &[Word<Step>] = &[
             let step = Step::at_each(&[host], says, mute, move |host, stage| {
                 stage.world.ask(host.id(), NbtInput::LogOn { user }, stage.sched);
             });
-            Some(step.tells(Named(user, false, Ok(host))))
+            Some(step.tells(Given(user, false, Ok(host))))
         },
     ),
     LOOKUP,
@@ -159,7 +159,7 @@ pub(super) fn mute(host: HostRef, world: &World) -> Option<&'static str> {
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
-    let later = plan.facts::<Named>().filter(|(_, named)| named.2 == Ok(host));
+    let later = plan.facts::<Given>().filter(|(_, named)| named.2 == Ok(host));
     let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.0));
     let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
     is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
@@ -201,6 +201,6 @@ fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     });
     Some(match release {
         true => step.tells(GivenUp(name)),
-        false => step.tells(Named(name, is_group, Err(address))),
+        false => step.tells(Given(name, is_group, Err(address))),
     })
 }

@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 
 /// A name that the file asks for, and where; kept while it is read.
 #[derive(Debug)]
-struct Wanted {
+struct Sought {
     name: NetbiosName,
     span: Span,
     /// Whether it is looked up; else only its holders are looked at.
@@ -22,7 +22,7 @@ impl Build<'_> {
     pub(crate) fn lookup_targets(&mut self, text: &str, span: Span) -> Vec<LookupTarget> {
         let targets = self.targets_of(text, span);
         for target in targets.iter().filter(|target| target.resource.is_none()) {
-            self.plan.parts.of_mut().push(Wanted { name: target.name, span, is_asked: true });
+            self.plan.parts.of_mut().push(Sought { name: target.name, span, is_asked: true });
         }
         targets
     }
@@ -32,7 +32,7 @@ impl Build<'_> {
         let targets = self.targets_of(node.text()?, node.span);
         let target = self.only_one(targets, node.span)?;
         if target.resource.is_none() {
-            let wanted = Wanted { name: target.name, span: node.span, is_asked: false };
+            let wanted = Sought { name: target.name, span: node.span, is_asked: false };
             self.plan.parts.of_mut().push(wanted);
         }
         Some(target.name)
@@ -41,7 +41,7 @@ impl Build<'_> {
     /// A name that nobody ever holds is most often a slip, and whatever is expected of it is empty.
     pub(crate) fn names_of_nobody(&mut self) {
         let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
-        for Wanted { name, span, is_asked } in std::mem::take(self.plan.parts.of_mut()) {
+        for Sought { name, span, is_asked } in std::mem::take(self.plan.parts.of_mut()) {
             let places = if is_asked { &mut asked } else { &mut counted };
             places.entry(name).or_insert(span);
         }

@@ -2,7 +2,7 @@
 
 use crate::nbt::{NbtProfile, Role};
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Spec, key, must, spec};
+use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::{Parameters, Worded, parameters, words};
 use crate::wire::name_service::NodeType;
 
@@ -81,3 +81,9 @@ pub static DOMAIN: Spec = spec(
         key("workgroup", Switch, "Whether it is a workgroup. Default false."),
     ],
 );
+
+/// The hosts of a condition about look-ups.
+pub const WHO_ASKS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
+
+/// The name that a word is about.
+pub const ASKED_NAME: Key = must("name", Text, "A host, or a NetBIOS name with its suffix.");

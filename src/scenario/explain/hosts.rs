@@ -81,20 +81,19 @@ fn registry(group: &GroupPlan) -> Option<String> {
 
 /// Clock, processor, disk and start-up where they are not the usual ones.
 fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
-    let mut parts = Vec::new();
     let pair = |(low, high): (i64, i64), text: fn(i64) -> String| match low == high {
         true => text(low),
         false => format!("{}..{}", text(low), text(high)),
     };
     if group.clock.offset_ns != (0, 0) {
-        parts.push(format!("clock ahead by {}", pair(group.clock.offset_ns, signed)));
+        lines.push(format!("clock ahead by {}", pair(group.clock.offset_ns, signed)));
     }
     if group.clock.drift_ppb != (0, 0) {
-        parts.push(format!("clock gains {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
+        lines.push(format!("clock gains {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
     }
     let (cpu, usual) = (group.cpu, GroupPlan::CPU);
     if cpu != usual {
-        parts.push(format!(
+        lines.push(format!(
             "processor: registration {}, release {}, query {}, replication {}; {} changes and {} queries may wait",
             time(cpu.registration),
             time(cpu.release),
@@ -106,7 +105,7 @@ fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
     }
     let disk = group.disk;
     if disk != DiskParams::default() {
-        parts.push(format!(
+        lines.push(format!(
             "disk: write {}, read {}, page {}, sync {}, {}",
             time(disk.write),
             time(disk.read),
@@ -116,9 +115,8 @@ fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
         ));
     }
     if group.boot_takes != GroupPlan::BOOT_TAKES {
-        parts.push(format!("starts up in {}", drawn(group.boot_takes)));
+        lines.push(format!("starts up in {}", drawn(group.boot_takes)));
     }
-    lines.extend(parts);
 }
 
 fn version(profile: HostProfile) -> String {

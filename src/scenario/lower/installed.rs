@@ -5,7 +5,7 @@ use super::hosts::group;
 use crate::protocols::{keys, setups, words};
 use crate::scenario::document::{Entry, Table};
 use crate::scenario::installed::{Installed, InstalledPlan};
-use crate::scenario::setup::Pass;
+use crate::scenario::setup::ReadPass;
 use crate::scenario::types::{DurationRange, GroupRef, HostRef};
 use crate::scenario::word::Of;
 use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan};
@@ -38,7 +38,7 @@ impl Build<'_> {
     }
 
     /// Protocols read what is theirs.
-    pub(super) fn pass(&mut self, pass: Pass) {
+    pub(super) fn pass(&mut self, pass: ReadPass) {
         setups().for_each(|setup| setup.read(self, pass));
     }
 
@@ -59,7 +59,8 @@ impl Build<'_> {
         for entry in &table.entries {
             let Some(word) = words(of).find(|word| word.key.name == entry.key) else { continue };
             self.installing.clone_from(&hosts);
-            if let Some(what) = self.read_word(word, entry) {
+            // An entry with a mistake may have made no host.
+            if let Some(what) = self.read_word(word, entry).filter(|_| !hosts.is_empty()) {
                 for host in &hosts {
                     self.plan.hosts[host.index()].has_server |= what.is_server;
                 }

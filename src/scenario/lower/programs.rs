@@ -215,8 +215,8 @@ impl Build<'_> {
 
     fn program(&mut self, name: &str, table: &Table) -> ProgramSpec {
         let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).ends();
-        let keys = table.items("keeps_open").iter();
-        let keeps_open: Vec<KeyPath> = keys.filter_map(|node| self.registry_key(node)).collect();
+        let each = |key| table.items(key).iter();
+        let keeps_open = Vec::from_iter(each("keeps_open").filter_map(|n| self.registry_key(n)));
         let leaks_handles = table.is_on("leaks_handles");
         if leaks_handles && keeps_open.is_empty() {
             let message = "this service keeps no key open";
@@ -229,77 +229,46 @@ impl Build<'_> {
             stops_in: range("stops_in"),
             start_fails: table.parse("start_fails", values::odds).unwrap_or(Odds::NEVER),
             crashes_every: table.parse("crashes_every", values::interval),
-            needs: self.needs(table),
-            writes: self.writes(table),
-            files: self.files(table),
+            needs: each("needs").filter_map(|node| self.value_in(node.keys())).collect(),
+            writes: each("writes").filter_map(|node| self.program_write(node)).collect(),
+            files: each("writes").filter_map(|node| self.program_file(node.keys())).collect(),
             keeps_open,
             leaks_handles,
             hive: None,
         }
     }
 
-    fn needs(&mut self, table: &Table) -> Vec<(KeyPath, String, Option<Data>)> {
-        let mut needs = Vec::new();
-        for node in table.items("needs") {
-            let Some(table) = node.table() else { continue };
-            let key = table.get("key").and_then(|n| self.registry_key(n));
-            let data = table.get("data").map(|n| self.registry_data(n));
-            let value = table.text("value").unwrap_or_default().to_string();
-            if let (Some(key), true) = (key, data != Some(None)) {
-                needs.push((key, value, data.flatten()));
-            }
-        }
-        needs
+    /// A key, a value, and its data if they are said.
+    fn value_in(&mut self, table: &Table) -> Option<(KeyPath, String, Option<Data>)> {
+        let key = table.get("key").and_then(|node| self.registry_key(node));
+        let data = table.optional("data", |node| self.registry_data(node));
+        Some((key?, table.text("value").unwrap_or_default().to_string(), data?))
     }
 
-    fn writes(&mut self, table: &Table) -> Vec<ProgramWrite> {
-        let mut writes = Vec::new();
-        for node in table.items("writes") {
-            let Some(table) = node.table() else { continue };
-            if table.get("key").is_some() == table.get("file").is_some() {
-                self.mistake(node.span, "write either `key` or `file`");
-            }
-            if let (Some(file), Some(_)) =
-                (table.get("file"), table.get("value").or(table.get("data")))
-            {
-                self.mistake(file.span, "`value` and `data` are of a registry key");
-            }
-            let key = table.get("key").and_then(|n| self.registry_key(n));
-            let data = table.get("data").map_or(Some(None), |n| self.registry_data(n).map(Some));
-            let every = table.parse("every", values::range);
-            if let (Some(every), Some(node)) = (every, table.get("every"))
-                && every.low.is_zero()
-            {
-                self.mistake(node.span, "the gap must be longer than 0");
-            }
-            let value = table.text("value").unwrap_or_default().to_string();
-            if let (Some(key), Some(data), Some(every)) = (key, data, every) {
-                writes.push(ProgramWrite { key, value, data, every: every.ends() });
-            }
+    fn program_write(&mut self, node: &Node) -> Option<ProgramWrite> {
+        let table = node.table()?;
+        if table.get("key").is_some() == table.get("file").is_some() {
+            self.mistake(node.span, "write either `key` or `file`");
         }
-        writes
+        if let Some(file) = table.get("value").or(table.get("data")).and(table.get("file")) {
+            self.mistake(file.span, "`value` and `data` are of a registry key");
+        }
+        let (written, every) = (self.value_in(table), table.parse("every", values::range)?);
+        if every.low.is_zero() {
+            self.mistake(table.span("every"), "the gap must be longer than 0");
+        }
+        written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.ends() })
     }
 
-    fn files(&mut self, table: &Table) -> Vec<ProgramFile> {
-        let mut files = Vec::new();
-        for table in table.items("writes").iter().filter_map(|node| node.table()) {
-            let Some(node) = table.get("file") else { continue };
-            let path = table.text("file").unwrap_or_default().to_string();
-            let rooted = path.get(1..3) == Some(":\\")
-                && path.len() > 3
-                && path.starts_with(|letter: char| letter.is_ascii_alphabetic());
-            if !rooted {
-                self.mistake(
-                    node.span,
-                    "a file has a whole path, such as 'F:\\orders\\orders.mdb'",
-                );
-            }
-            if let Some(every) = table.parse("every", values::range) {
-                let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
-                files.push(ProgramFile { path, every: every.ends(), flush });
-            }
+    fn program_file(&mut self, table: &Table) -> Option<ProgramFile> {
+        let path = table.text("file")?.to_string();
+        if !matches!(path.as_bytes(), [letter, b':', b'\\', _, ..] if letter.is_ascii_alphabetic())
+        {
+            let message = "a file has a whole path, such as 'F:\\orders\\orders.mdb'";
+            self.mistake(table.span("file"), message);
         }
-        files
+        let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
+        Some(ProgramFile { path, every: table.parse("every", values::range)?.ends(), flush })
     }
 }
 

@@ -4,12 +4,11 @@
 use super::Build;
 use crate::protocols::setups;
 use crate::registry::services::{
-    ADDRESS_KEY, ParameterMistake, Place, SERVICES, ServiceEntry, StartType, Unread,
+    ADDRESS_KEY, ParameterMistake, Place, ServiceEntry, StartType, Unread,
 };
 use crate::registry::{KeyPath, Registry, Value};
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::Node;
-use crate::scenario::registry_file::{Origin, RegistryFile, Values, known_key, service_key};
+use crate::scenario::registry_file::{RegistryFile, SaidIn, Values, service_key};
 use crate::scenario::setup::IdleService;
 use crate::scenario::types::HostRef;
 
@@ -20,21 +19,21 @@ impl Build<'_> {
         for file in &self.plan.group_of(host).registry {
             registry.apply_where(&file.contents, |at| at.is_within(&key) || key.is_within(at));
         }
-        Values { registry, origin: Origin::Host(host) }
+        Values { registry, origin: SaidIn::Host(host) }
     }
 
     /// A mistake or remark about a value, or a key, in the line that sets it.
     pub(crate) fn at_value(
         &self,
-        origin: Origin<'_>,
+        origin: SaidIn<'_>,
         key: &KeyPath,
         value: &str,
         message: String,
     ) -> Mistake {
         let host = match origin {
-            Origin::Host(host) => host,
-            Origin::Step(node, None) => return Mistake::new(node.span, message),
-            Origin::Step(node, Some(file)) => {
+            SaidIn::Host(host) => host,
+            SaidIn::Step(node, None) => return Mistake::new(node.span, message),
+            SaidIn::Step(node, Some(file)) => {
                 let line = file.contents.line_of(key, value);
                 return self.in_reg_text(node, file, line.unwrap_or(1), message);
             }
@@ -49,7 +48,7 @@ impl Build<'_> {
         }
     }
 
-    pub(crate) fn unusable(&mut self, origin: Origin<'_>, mistakes: &[ParameterMistake]) {
+    pub(crate) fn unusable(&mut self, origin: SaidIn<'_>, mistakes: &[ParameterMistake]) {
         for ParameterMistake { path, name, expected, found } in mistakes {
             let (key, value) = match path.join(name) {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
@@ -109,14 +108,13 @@ impl Build<'_> {
     pub(super) fn idle_registries(&mut self) {
         for (host, _) in self.first_hosts() {
             for (service, why) in self.idle_services(host) {
-                let said = self.service_values(host, service);
-                self.idle(said.origin, &said.registry, service, why);
+                self.idle(&self.service_values(host, service), service, why);
             }
         }
     }
 
-    fn idle(&mut self, origin: Origin<'_>, registry: &Registry, service: &str, why: &str) {
-        let key = service_key(service);
+    fn idle(&mut self, said: &Values<'_>, service: &str, why: &str) {
+        let (origin, registry, key) = (said.origin, &said.registry, service_key(service));
         if !registry.exists(&key) {
             return;
         }
@@ -128,7 +126,7 @@ impl Build<'_> {
 
     /// This key, or the first below it that has a line: a file names the key with the values, not always
     /// those above it.
-    fn first_named(&self, origin: Origin<'_>, registry: &Registry, mut key: KeyPath) -> KeyPath {
+    fn first_named(&self, origin: SaidIn<'_>, registry: &Registry, mut key: KeyPath) -> KeyPath {
         while !self.names_key(origin, &key)
             && let Some(below) = registry.key(&key).and_then(|key| key.keys().next())
         {
@@ -138,39 +136,24 @@ impl Build<'_> {
     }
 
     /// Whether a line of the text that something comes from is for this key.
-    fn names_key(&self, origin: Origin<'_>, key: &KeyPath) -> bool {
+    fn names_key(&self, origin: SaidIn<'_>, key: &KeyPath) -> bool {
         let names = |file: &RegistryFile| file.contents.line_of(key, "").is_some();
         match origin {
-            Origin::Host(host) => self.plan.group_of(host).registry.iter().any(names),
-            Origin::Step(_, file) => file.is_none_or(names),
+            SaidIn::Host(host) => self.plan.group_of(host).registry.iter().any(names),
+            SaidIn::Step(_, file) => file.is_none_or(names),
         }
     }
 
-    /// The same of what a step imports.
-    pub(crate) fn check_import(&mut self, hosts: &[HostRef], file: &RegistryFile, node: &Node) {
-        let (mut written, services) = (Registry::new(), known_key(SERVICES));
-        written.apply_where(&file.contents, |at| at.is_within(&services));
-        self.check_edit(hosts, written, Some(file), node);
-    }
-
     /// Says what has no effect, or another than it seems, of what a step writes into registries.
-    pub(crate) fn check_edit(
-        &mut self,
-        hosts: &[HostRef],
-        written: Registry,
-        file: Option<&RegistryFile>,
-        node: &Node,
-    ) {
-        let origin = Origin::Step(node, file);
+    pub(crate) fn check_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for (service, why) in idle {
             let everywhere =
                 |&host: &HostRef| self.idle_services(host).iter().any(|(idle, _)| *idle == service);
             if hosts.iter().all(everywhere) {
-                self.idle(origin, &written, service, why);
+                self.idle(said, service, why);
             }
         }
-        let said = Values { registry: written, origin };
-        setups().for_each(|setup| setup.check_edit(self, hosts, &said));
+        setups().for_each(|setup| setup.check_edit(self, hosts, said));
     }
 }

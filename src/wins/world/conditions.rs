@@ -5,6 +5,7 @@ use super::measures::WinsMeasures;
 use super::now::{record_count, wins_at};
 use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
+use crate::nbt::world::words::ASKED_NAME;
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Table, Value};
 use crate::scenario::grammar::Kind::*;
@@ -74,13 +75,9 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "The number at the bottom of WINS Manager's window.",
         |build, table| {
             let servers = table.get("server").map(|n| build.wins_hosts(n));
-            let owner = table.get("owner").map(|n| build.address_of(n));
+            let owner = table.optional("owner", |node| Some(build.address_of(node)?.0));
             let within = build.count_range(table, ["at_least", "at_most"], true);
-            let owner = match owner {
-                Some(found) => Some(found?.0),
-                None => None,
-            };
-            let (servers, state) = (servers?, table.value("state"));
+            let (servers, owner, state) = (servers?, owner?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
             let whose = owner.map_or(String::new(), |o| format!(" of {}", build.words().named(o)));
@@ -127,7 +124,7 @@ static SERVER_KNOWS: Spec = spec(
     "a record to be known",
     &[
         must("server", Hosts, "WINS servers."),
-        must("name", Text, "A host, or a NetBIOS name with its suffix."),
+        ASKED_NAME,
         key("addresses", List(&HostOrAddress), "Exactly these addresses."),
         key("owner", Ref("WINS server"), "The server that owns it."),
         key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
@@ -137,13 +134,8 @@ static SERVER_KNOWS: Spec = spec(
         key("static", Switch, "Whether it is static."),
     ],
 );
-static SERVER_LACKS: Spec = spec(
-    "a record to be unknown",
-    &[
-        must("server", Hosts, "WINS servers."),
-        must("name", Text, "A host, or a NetBIOS name with its suffix."),
-    ],
-);
+static SERVER_LACKS: Spec =
+    spec("a record to be unknown", &[must("server", Hosts, "WINS servers."), ASKED_NAME]);
 static RECORD_COUNT: Spec = spec(
     "a number of records",
     &[

@@ -3,7 +3,7 @@
 use crate::base::SimDuration;
 use crate::cluster::world::plan::ClusterPlan;
 use crate::nameserver::WinsInstall;
-use crate::nbt::world::promised::Named;
+use crate::nbt::world::promised::Given;
 use crate::scenario::{Changed, HostProfile, HostRef, WorldPlan};
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
@@ -104,7 +104,7 @@ impl WorldPlan {
     }
 
     /// The names that a static mapping gives to addresses at a server.
-    pub(crate) fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Named> {
+    pub(crate) fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Given> {
         let version = self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version);
         let several = !matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
         // Of a normal group no member is kept: it is answered with a broadcast (Q130232).
@@ -113,12 +113,12 @@ impl WorldPlan {
             StaticType::Group => &broadcast[..],
             _ => &mapping.addresses,
         };
-        let each = |name| addresses.iter().map(move |&address| Named(name, several, Err(address)));
+        let each = |name| addresses.iter().map(move |&address| Given(name, several, Err(address)));
         mapping.names(version).flat_map(each).collect()
     }
 
     /// The same of all mappings of an LMHOSTS file.
-    pub(crate) fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Named> {
+    pub(crate) fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Given> {
         // A file that cannot be imported has been reported.
         let entries = parse_lmhosts(&file.text).map(|(entries, _)| entries).unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {

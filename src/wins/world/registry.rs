@@ -8,7 +8,7 @@ use crate::registry::services::wins;
 use crate::registry::services::wins::{ConsistencyCheck, WinsParameters, WinsSettings};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
-use crate::scenario::{Build, Changed, HostRef, Origin, STAYS, Values, known_key, service_key};
+use crate::scenario::{Build, Changed, HostRef, STAYS, SaidIn, Values, known_key, service_key};
 use crate::wins::{Partner, WinsConfig};
 use std::net::Ipv4Addr;
 
@@ -74,11 +74,11 @@ impl Build<'_> {
             return;
         }
         let reading = WinsSettings::read(registry);
-        self.unusable(Origin::Host(host), &reading.mistakes);
+        self.unusable(SaidIn::Host(host), &reading.mistakes);
         self.wins_unread(&said);
         if !reading.is.datafiles.is_empty() {
             let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
-            let remark = self.at_value(Origin::Host(host), &known_key(DATAFILES), "", message);
+            let remark = self.at_value(SaidIn::Host(host), &known_key(DATAFILES), "", message);
             self.out.remark(remark.hint("name them under `lmhosts`"));
         }
         let address = self.plan.server_address(own);
@@ -130,7 +130,7 @@ impl Build<'_> {
             else {
                 let message =
                     format!("no other WINS server of the scenario has the address {name}");
-                let remark = self.at_value(Origin::Host(host), key, "", message);
+                let remark = self.at_value(SaidIn::Host(host), key, "", message);
                 self.out.remark(remark.hint("replication with this partner will fail"));
                 continue;
             };
@@ -139,7 +139,7 @@ impl Build<'_> {
             {
                 let least = plan.profile.update_count_min;
                 let message = format!("`UpdateCount` is {count}, the least is {least}");
-                let mistake = self.at_value(Origin::Host(host), &push_key, "UpdateCount", message);
+                let mistake = self.at_value(SaidIn::Host(host), &push_key, "UpdateCount", message);
                 self.out.add(mistake.hint("Q135922, Q147356"));
             }
             if plan.pull_from.iter().all(|old| old.host != other) {
@@ -158,7 +158,7 @@ impl Build<'_> {
         let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
         let key = known_key(key);
         // What a step writes may also put a value out of its limits that it leaves alone.
-        if let Origin::Host(_) = said.origin {
+        if let SaidIn::Host(_) = said.origin {
             said.registry.get(&key, name)?;
         }
         let message = text.replacen(field, &format!("`{name}`"), 1);

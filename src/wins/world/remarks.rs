@@ -2,7 +2,7 @@
 //! servers are told without effect.
 
 use super::plan::{NewPartners, WinsPlan};
-use crate::nbt::world::promised::Named;
+use crate::nbt::world::promised::Given;
 use crate::nbt::{NameKind, Role};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Span, Table};
@@ -76,7 +76,7 @@ impl Build<'_> {
                 add(own.name, own.kind == NameKind::Group, host);
             }
         }
-        for (_, Named(name, group, by)) in self.plan.facts() {
+        for (_, Given(name, group, by)) in self.plan.facts() {
             if let Ok(host) = by {
                 add(*name, *group && registers(*host), *host);
             }

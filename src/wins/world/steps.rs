@@ -4,7 +4,7 @@ use super::explain::{notifies, pulls};
 use super::now::serving;
 use super::plan::{NewPartners, partners_of};
 use super::words::{PULLS, PUSHES, STATIC};
-use crate::nbt::world::promised::{GivenUp, Named};
+use crate::nbt::world::promised::{Given, GivenUp};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
@@ -319,10 +319,7 @@ fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
 fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let server = server_of(build, table);
     let own = server.map(|server| build.plan.hosts[server.index()].address);
-    let mut address = |key| match table.get(key) {
-        Some(node) => build.address_of(node).map(|(address, _)| Some(address)),
-        None => Some(None),
-    };
+    let mut address = |key| table.optional(key, |node| Some(build.address_of(node)?.0));
     let (owner, member_owner) = (address("owner"), address("member_owner"));
     let addresses = build.addresses_of(table.items("addresses"));
     let kind_word = table.text("kind").unwrap_or("unique");
@@ -356,7 +353,7 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     says.extend([at, by, version_text].into_iter().flatten());
     let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
     let given = addresses.iter().filter(|_| state == RecordState::Active);
-    let given: Vec<Named> = given.map(|address| Named(name, several, Err(*address))).collect();
+    let given: Vec<Given> = given.map(|address| Given(name, several, Err(*address))).collect();
     let version = version.map(VersionId);
     let scope = ScopeId::none();
     let record =
