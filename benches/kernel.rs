@@ -26,7 +26,7 @@ use std::collections::BinaryHeap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use winstorm::base::{ActorId, Digest, Event, Scheduler, SimDuration, SimTime, TimerId, prefetch};
-use winstorm::sim::kernel::{Engine, Memory, World};
+use winstorm::sim::kernel::{Actors, Engine, Memory};
 use winstorm::sim::queue::Merged;
 
 const DELAY_MIN_NS: u64 = 100_000_000;
@@ -189,7 +189,7 @@ struct Ours<W, const DIGEST: bool> {
 struct Hold(Vec<Cell>);
 struct Churn(Vec<Cell>);
 
-impl<K: Scheduler> World<K> for Hold {
+impl<K: Scheduler> Actors<K> for Hold {
     #[inline(always)]
     fn dispatch(&mut self, event: Event, kernel: &mut K) {
         let count = self.0.len();
@@ -205,7 +205,7 @@ impl<K: Scheduler> World<K> for Hold {
     }
 }
 
-impl<K: Scheduler> World<K> for Churn {
+impl<K: Scheduler> Actors<K> for Churn {
     #[inline(always)]
     fn dispatch(&mut self, event: Event, kernel: &mut K) {
         let (own, other, others) = churn_draws(&mut self.0, event.payload);

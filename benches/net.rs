@@ -19,7 +19,7 @@ use winstorm::base::{ActorId, Event, Scheduler, SimDuration, SimTime, Streams, p
 use winstorm::net::{
     Delivery, InterfaceId, MediumConfig, NETWORK_EVENT, Network, PacketHeader, Prefix, RouterConfig,
 };
-use winstorm::sim::kernel::{Kernel, World};
+use winstorm::sim::kernel::{Actors, Kernel};
 use winstorm::wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, PORT,
     compose::{self, Responder},
@@ -49,7 +49,7 @@ struct Bench {
     bytes: Vec<u8>,
 }
 
-impl World for Bench {
+impl Actors for Bench {
     #[inline]
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if event.payload & NETWORK_EVENT == 0 {

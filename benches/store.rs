@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use winstorm::base::{Outbox, WallTime};
 use winstorm::serve::StoreFile;
 use winstorm::wins::{
-    Checkpoint, Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreError,
+    Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreCheckpoint, StoreError,
     StoreOp, StoreOptions, VersionId, WinsOutput, WinsStore,
 };
 use winstorm::wire::name_service::NodeType;
@@ -82,7 +82,7 @@ fn record(n: u64, version: u64) -> NameRecord {
 /// A store, with its checkpoint under way.
 struct Store {
     store: WinsStore,
-    running: Option<JoinHandle<(Checkpoint, Result<(), StoreError>)>>,
+    running: Option<JoinHandle<(StoreCheckpoint, Result<(), StoreError>)>>,
     checkpoints: u32,
     out: Outbox<WinsOutput>,
     random: u64,

@@ -17,7 +17,7 @@ pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suff
 
 /// How a name service request travels, and how its answer is shown.
 #[derive(Args, Debug)]
-pub(super) struct Transport {
+pub(super) struct AskArguments {
     /// UDP port to ask.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     port: u16,
@@ -38,32 +38,32 @@ pub(super) struct Transport {
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(super) format: Format,
+    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
+    pub(super) format: ReplyFormat,
 }
 
 /// What is asked about.
 #[derive(Clone, Debug)]
-pub(super) struct Subject {
+pub(super) struct AskedName {
     pub(super) name: NetbiosName,
     scope: ScopeId,
 }
 
 /// What to print.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum Format {
+pub(super) enum ReplyFormat {
     /// Lines for people.
     Text,
     /// One JSON object.
     Json,
 }
 
-impl Format {
+impl ReplyFormat {
     /// Prints the lines, or the object.
     pub(super) fn print(self, text: &str, object: &Value) -> Result<(), Exit> {
         match self {
-            Format::Text => print(text),
-            Format::Json => print_json(object),
+            ReplyFormat::Text => print(text),
+            ReplyFormat::Json => print_json(object),
         }
     }
 }
@@ -109,13 +109,13 @@ pub(super) fn local_end(from: Option<SocketAddrV4>) -> SocketAddrV4 {
     from.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
 }
 
-impl Transport {
+impl AskArguments {
     /// Reads a name, and the scope that goes with it, in the code page wanted.
-    pub(super) fn subject(&self, name: &str) -> Result<Subject, Exit> {
+    pub(super) fn subject(&self, name: &str) -> Result<AskedName, Exit> {
         self.code_page.make_current();
         let mistake = |error: NameError| mistake!("{error}");
         let scope = self.scope.as_deref().map(ScopeId::written).transpose().map_err(mistake)?;
-        Ok(Subject { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
+        Ok(AskedName { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
     }
 
     /// Asks, and says so on standard error when there is no answer.
@@ -123,7 +123,7 @@ impl Transport {
         &self,
         server: Ipv4Addr,
         request: &Request,
-        subject: &Subject,
+        subject: &AskedName,
     ) -> Result<Reply, Exit> {
         let asking = Asking {
             server: SocketAddrV4::new(server, self.port),

@@ -1,7 +1,7 @@
 //! `--pcap`: every frame of a run into one capture, an interface for each subnet and link direction.
 
-use crate::net::{Capture, Frame, Place};
-use crate::report::pcapng::{CaptureError, CaptureWriter, CapturedPacket, InterfaceId};
+use crate::net::{Capture, Frame, FramePlace};
+use crate::report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
 use crate::report::{Folder, OutputError, PendingFile};
 use crate::scenario::Plan;
 use std::cell::RefCell;
@@ -14,14 +14,14 @@ pub(super) const FILE: &str = "packets.pcapng";
 
 /// The capture's writer, shared between the network that sees frames and the command that ends the file.
 pub(super) struct CaptureFile {
-    state: Rc<RefCell<State>>,
+    state: Rc<RefCell<CaptureState>>,
 }
 
-struct State {
+struct CaptureState {
     writer: Option<CaptureWriter<PendingFile>>,
     /// By subnet; then by link, forward and back.
-    subnets: Vec<(InterfaceId, Ipv4Addr)>,
-    links: Vec<[InterfaceId; 2]>,
+    subnets: Vec<(CaptureInterface, Ipv4Addr)>,
+    links: Vec<[CaptureInterface; 2]>,
     /// IPv4 identification, counted up: nothing in a run depends on it.
     next_id: u16,
     failed: Option<CaptureError>,
@@ -49,7 +49,7 @@ impl CaptureFile {
             };
             links.push([way(a, b)?, way(b, a)?]);
         }
-        let state = State { writer: Some(writer), subnets, links, next_id: 1, failed: None };
+        let state = CaptureState { writer: Some(writer), subnets, links, next_id: 1, failed: None };
         Ok(CaptureFile { state: Rc::new(RefCell::new(state)) })
     }
 
@@ -81,11 +81,11 @@ impl Capture for CaptureFile {
         }
         let Frame { header, payload, .. } = *frame;
         let (interface, broadcast) = match frame.place {
-            Place::Subnet(subnet) => {
+            FramePlace::Subnet(subnet) => {
                 let (interface, broadcast) = state.subnets[subnet.0 as usize];
                 (interface, *header.destination.ip() == broadcast)
             }
-            Place::Link { link, forward } => {
+            FramePlace::Link { link, forward } => {
                 (state.links[link.0 as usize][usize::from(!forward)], false)
             }
         };

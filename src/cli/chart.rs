@@ -3,7 +3,7 @@
 use super::exit::{Exit, of_sweep, unwritten};
 use super::files::{Named, distinct};
 use super::measures::{DRAWN, can_be_drawn};
-use super::run::Format;
+use super::run::SummaryFormat;
 use super::sweep::write_and_show;
 use crate::measure::merge::MergeError;
 use crate::measure::sweep::Sweep;
@@ -32,8 +32,8 @@ pub(super) struct ChartArguments {
     #[arg(long, value_name = "DIR", default_value = "comparison")]
     out: PathBuf,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
 }
 
 pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
@@ -49,7 +49,7 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
         })?;
         sweeps.push((name_of(folder), sweep));
     }
-    let parts: Vec<Part> = arguments.folders.iter().zip(&sweeps).map(Part::of).collect();
+    let parts: Vec<SweepPart> = arguments.folders.iter().zip(&sweeps).map(SweepPart::of).collect();
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
         MergeError::Differs { .. } => {
             eprintln!("NOT DETERMINISTIC: {why}");
@@ -65,7 +65,7 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
         false => Vec::new(),
         true => completing(arguments, &parts, &whole),
     };
-    if arguments.format == Format::Json {
+    if arguments.format == SummaryFormat::Json {
         completing.iter().for_each(|line| eprintln!("{line}"));
     }
     let extras = Extras { completing, ..Extras::default() };
@@ -74,7 +74,7 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
 }
 
 /// A folder of a sweep that may be a part of another.
-struct Part<'a> {
+struct SweepPart<'a> {
     folder: &'a Path,
     shard: Option<(u32, u32)>,
     is_whole: bool,
@@ -84,18 +84,18 @@ struct Part<'a> {
     rest: Option<String>,
 }
 
-impl<'a> Part<'a> {
-    fn of((folder, (_, sweep)): (&'a PathBuf, &(String, Sweep))) -> Part<'a> {
+impl<'a> SweepPart<'a> {
+    fn of((folder, (_, sweep)): (&'a PathBuf, &(String, Sweep))) -> SweepPart<'a> {
         let is_whole = sweep.missing() == 0;
         let rest = || sweep_command(sweep, None, &[], folder);
         let lacks = !is_whole || sweep.shard.is_some();
         let can_be_made = is_whole || sweep.compared.is_none();
-        Part { folder, shard: sweep.shard, is_whole, can_be_made, rest: lacks.then(rest) }
+        SweepPart { folder, shard: sweep.shard, is_whole, can_be_made, rest: lacks.then(rest) }
     }
 }
 
 /// The commands that make what these parts lack to be the whole, and the one that puts it together again.
-fn completing(arguments: &ChartArguments, parts: &[Part<'_>], whole: &Sweep) -> Vec<String> {
+fn completing(arguments: &ChartArguments, parts: &[SweepPart<'_>], whole: &Sweep) -> Vec<String> {
     let mut commands = Vec::new();
     let is_comparison = whole.compared.is_some();
     if is_comparison {

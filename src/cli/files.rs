@@ -34,7 +34,7 @@ impl Named {
 
 /// What a path leads to, however it is written.
 #[derive(PartialEq, Eq, Debug)]
-enum Place {
+enum PathEnd {
     /// Device and number: links of both kinds lead to the same ones.
     There(u64, u64),
     /// Nothing yet: the folder, and the name in it.
@@ -43,7 +43,7 @@ enum Place {
 
 /// Refuses two files that are one, unless the command only reads it.
 pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
-    let places: Vec<Option<Place>> = files.iter().map(|file| place(&file.path)).collect();
+    let places: Vec<Option<PathEnd>> = files.iter().map(|file| place(&file.path)).collect();
     for (at, file) in files.iter().enumerate() {
         for (earlier, place) in files.iter().zip(&places).take(at) {
             let is_same = place.is_some() && *place == places[at];
@@ -70,19 +70,19 @@ pub(super) fn apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
 }
 
 /// Where a path leads. `None` for terminals, pipes and `/dev/null`, which may be used twice.
-fn place(path: &Path) -> Option<Place> {
+fn place(path: &Path) -> Option<PathEnd> {
     let mut path = path.to_path_buf();
     for _ in 0..LINKS_MAX {
         if let Ok(found) = fs::metadata(&path) {
             let is_kept = found.is_file() || found.is_dir();
-            return is_kept.then(|| Place::There(found.dev(), found.ino()));
+            return is_kept.then(|| PathEnd::There(found.dev(), found.ino()));
         }
         let Ok(target) = fs::read_link(&path) else { break };
         path = folder_of(&path).join(target);
     }
     let folder =
         fs::canonicalize(folder_of(&path)).unwrap_or_else(|_| folder_of(&path).to_path_buf());
-    Some(Place::New(folder.join(path.file_name()?)))
+    Some(PathEnd::New(folder.join(path.file_name()?)))
 }
 
 /// Refuses a database to be made where a file is, or where the journal of another one was left behind.

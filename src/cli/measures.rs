@@ -1,7 +1,7 @@
 //! `winstorm measures`: everything that runs measure, from the place that records it.
 
 use super::exit::{Exit, print};
-use super::run::Format;
+use super::run::SummaryFormat;
 use super::sweep::usage;
 use crate::measure::catalogue;
 use crate::measure::definition::{Better, Definition};
@@ -25,8 +25,8 @@ pub(super) struct MeasuresArguments {
     #[arg(value_name = "NAME")]
     name: Option<String>,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
 }
 
 /// A measure as other programs read it.
@@ -53,8 +53,8 @@ pub(super) fn main(arguments: &MeasuresArguments) -> Result<Exit, Exit> {
         return Err(mistake!("nothing is measured as `{name}`{near}\n{help}"));
     }
     let text = match arguments.format {
-        Format::Text => chosen.into_iter().map(described).collect(),
-        Format::Json => json(&chosen),
+        SummaryFormat::Text => chosen.into_iter().map(described).collect(),
+        SummaryFormat::Json => json(&chosen),
     };
     print(&text).map(|()| Exit::Success)
 }

@@ -1,6 +1,6 @@
 //! `winstorm pull`: a WINS server's owner-version map and records, read by replication.
 
-use super::asking::{Format, local_end, parse_from, unanswered};
+use super::asking::{ReplyFormat, local_end, parse_from, unanswered};
 use super::exit::{Exit, fault, print, print_json};
 use super::files::new_database;
 use crate::base::{Outbox, SimDuration};
@@ -55,8 +55,8 @@ pub(super) struct PullArguments {
     #[arg(long, value_name = "N", default_value_t = RECORDS_MAX)]
     limit: u64,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
+    format: ReplyFormat,
 }
 
 pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
@@ -75,7 +75,7 @@ pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
 }
 
 /// Prints map and records.
-fn show(pulling: Pulling, format: Format) -> Result<Exit, Exit> {
+fn show(pulling: Pulling, format: ReplyFormat) -> Result<Exit, Exit> {
     let mut all = Vec::new();
     let mut sink = |owner, records: Vec<_>| {
         all.extend(records.into_iter().map(|record| (owner, record)));
@@ -83,8 +83,8 @@ fn show(pulling: Pulling, format: Format) -> Result<Exit, Exit> {
     };
     let map = pull(pulling, &mut sink).map_err(unanswered)?;
     match format {
-        Format::Text => print(&tables(pulling.server, &map, &all))?,
-        Format::Json => {
+        ReplyFormat::Text => print(&tables(pulling.server, &map, &all))?,
+        ReplyFormat::Json => {
             let records = all.iter().map(|(owner, record)| record_json(*owner, record));
             print_json(&pulled_json(pulling.server, &map, records.collect()))?;
         }
@@ -180,7 +180,7 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
 }
 
 /// Writes map and records into a new database. What cannot be completed is taken away again.
-fn keep(pulling: Pulling, path: &Path, format: Format) -> Result<Exit, Exit> {
+fn keep(pulling: Pulling, path: &Path, format: ReplyFormat) -> Result<Exit, Exit> {
     new_database(path)?;
     let created = OpenOptions::new().read(true).write(true).create_new(true).open(path);
     let file = created.map_err(|error| match error.kind() {

@@ -1,6 +1,6 @@
 //! `winstorm query`: who holds a name?
 
-use super::asking::{NAME_HELP, Transport, in_words, object, said_node, typed_name, waits};
+use super::asking::{AskArguments, NAME_HELP, in_words, object, said_node, typed_name, waits};
 use super::exit::Exit;
 use crate::serve::ask::Request;
 use crate::wire::name_service::Rcode;
@@ -19,7 +19,7 @@ pub(super) struct QueryArguments {
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
     #[command(flatten)]
-    transport: Transport,
+    transport: AskArguments,
 }
 
 pub(super) fn main(arguments: &QueryArguments) -> Result<Exit, Exit> {

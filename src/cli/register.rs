@@ -1,6 +1,6 @@
 //! `winstorm register`: claim a name at a WINS server, or refresh it.
 
-use super::asking::{NAME_HELP, Transport, in_words, is_unlisted, object, typed_name, waits};
+use super::asking::{AskArguments, NAME_HELP, in_words, is_unlisted, object, typed_name, waits};
 use super::exit::Exit;
 use crate::serve::ask::{RegisterKind, Reply, Request};
 use crate::wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
@@ -39,15 +39,15 @@ pub(super) struct RegisterArguments {
     #[arg(long)]
     refresh: bool,
     /// The node type to claim.
-    #[arg(long, value_enum, default_value_t = Node::H)]
-    node: Node,
+    #[arg(long, value_enum, default_value_t = ClaimedType::H)]
+    node: ClaimedType,
     #[command(flatten)]
-    transport: Transport,
+    transport: AskArguments,
 }
 
 /// A node type on the command line.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum Node {
+pub(super) enum ClaimedType {
     /// Broadcast.
     B,
     /// Name server only.
@@ -58,13 +58,13 @@ pub(super) enum Node {
     H,
 }
 
-impl From<Node> for NodeType {
-    fn from(node: Node) -> NodeType {
+impl From<ClaimedType> for NodeType {
+    fn from(node: ClaimedType) -> NodeType {
         match node {
-            Node::B => NodeType::B,
-            Node::P => NodeType::P,
-            Node::M => NodeType::M,
-            Node::H => NodeType::H,
+            ClaimedType::B => NodeType::B,
+            ClaimedType::P => NodeType::P,
+            ClaimedType::M => NodeType::M,
+            ClaimedType::H => NodeType::H,
         }
     }
 }

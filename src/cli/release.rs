@@ -1,7 +1,7 @@
 //! `winstorm release`: give a name up at a WINS server.
 
 use super::asking::{
-    NAME_HELP, Transport, addresses, in_words, is_unlisted, object, typed_name, waits,
+    AskArguments, NAME_HELP, addresses, in_words, is_unlisted, object, typed_name, waits,
 };
 use super::exit::Exit;
 use crate::serve::ask::{Reply, Request, rcode_words};
@@ -31,7 +31,7 @@ pub(super) struct ReleaseArguments {
     #[arg(long)]
     group: bool,
     #[command(flatten)]
-    transport: Transport,
+    transport: AskArguments,
 }
 
 pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {

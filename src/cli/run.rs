@@ -51,12 +51,12 @@ pub(super) struct RunArguments {
     #[arg(long, value_name = "HOST", requires = "out")]
     registry: Vec<String>,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum Format {
+pub(super) enum SummaryFormat {
     /// A summary for people.
     Text,
     /// One JSON object.
@@ -130,8 +130,8 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let files = written.as_ref().cloned().unwrap_or_default();
     let extras = Extras { wall_s, files, ..Extras::default() };
     match arguments.format {
-        Format::Json => print_json(&report::json(&result, wall_s))?,
-        Format::Text => print_styled(&report::text(&result, &extras, style()))?,
+        SummaryFormat::Json => print_json(&report::json(&result, wall_s))?,
+        SummaryFormat::Text => print_styled(&report::text(&result, &extras, style()))?,
     }
     written.map_err(|e| fault(&e))?;
     if let Some(exit) = signals.received() {

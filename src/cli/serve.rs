@@ -12,17 +12,17 @@ use std::path::Path;
 #[derive(Args, Debug)]
 pub(super) struct ServeArguments {
     #[command(subcommand)]
-    service: Service,
+    service: ServedProtocol,
 }
 
 #[derive(Subcommand, Debug)]
-enum Service {
+enum ServedProtocol {
     /// Serve NetBIOS names over UDP port 137 and replicate over TCP port 42.
     Wins(Box<LiveOptions>),
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
-    let Service::Wins(options) = &arguments.service;
+    let ServedProtocol::Wins(options) = &arguments.service;
     start_log(options.log, options.quiet, options.verbose);
     check_files(options)?;
     if let Some(target) = &options.salvage {

@@ -1,6 +1,6 @@
 //! `winstorm status`: the name table of a machine, as nbtstat -A shows it (RFC 1002 4.2.18).
 
-use super::asking::{Transport, in_words, object, typed_name};
+use super::asking::{AskArguments, in_words, object, typed_name};
 use super::exit::Exit;
 use crate::serve::ask::{Reply, Request, Status, node_letter};
 use crate::wire::name_service::{NameFlags, NodeStatusName};
@@ -23,7 +23,7 @@ pub(super) struct StatusArguments {
           value_parser = typed_name())]
     name: String,
     #[command(flatten)]
-    transport: Transport,
+    transport: AskArguments,
 }
 
 pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {

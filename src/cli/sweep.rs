@@ -5,7 +5,7 @@ use super::exit::{
 };
 use super::files::apart_from;
 use super::measures::{DRAWN, can_be_drawn};
-use super::run::{Format, sets_seed};
+use super::run::{SummaryFormat, sets_seed};
 use super::signals::Signals;
 use crate::explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use crate::measure::FaultSpan;
@@ -57,8 +57,8 @@ pub(super) struct SweepArguments {
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
     /// What to print.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
 }
 
 pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
@@ -208,7 +208,7 @@ pub(super) fn write_and_show(
     sweep: &Sweep,
     measures: &[String],
     folder: &Folder,
-    format: Format,
+    format: SummaryFormat,
     extras: Extras,
 ) -> Result<(), Exit> {
     for wanted in measures.iter().filter(|wanted| !report::is_measured(sweep, wanted)) {
@@ -219,8 +219,8 @@ pub(super) fn write_and_show(
     let written = folder.replace(&files, Vec::new());
     let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
     match format {
-        Format::Json => print_json(&report::sweep_json(sweep, extras.wall_s))?,
-        Format::Text => {
+        SummaryFormat::Json => print_json(&report::sweep_json(sweep, extras.wall_s))?,
+        SummaryFormat::Text => {
             print_styled(&report::sweep_text(sweep, &Extras { files, ..extras }, style()))?
         }
     }

@@ -16,7 +16,7 @@ pub(super) struct TraceFile {
 }
 
 #[derive(Serialize)]
-struct Line<'a> {
+struct EventJson<'a> {
     /// Its number in the run, from 0.
     n: u64,
     time_ns: u64,
@@ -49,7 +49,7 @@ impl TraceFile {
         }
         let event = &line.dispatched.event;
         let (kind, index) = kind_of(event.payload);
-        let line = Line {
+        let line = EventJson {
             n: line.dispatched.ordinal,
             time_ns: event.time.0,
             id: format!("{}.{}", event.id.lane().0, event.id.sequence()),

@@ -21,11 +21,11 @@
 //! be read) keeps what it holds, with event 1024, and the resource starts all the same (Q316772, Q192493);
 //! the next save then writes what it holds over the good file. A file that is missing restores nothing.
 
-use super::step::{Asker, Notice, Step};
+use super::step::{Asker, Notice, Turn};
 use crate::base::{SimDuration, SimTime, hash_bytes};
 use crate::cluster::{
-    ClusterError, ClusterEvent, DbChange, Observation, Part, Planted, RegistryAction,
-    RegistryReply, ResourceId, SaveCause, Ticket, Update,
+    ClusterError, ClusterEvent, DbChange, Part, Planted, RegistryAction, RegistryReply, ResourceId,
+    SaveCause, Sighting, Ticket, Update,
 };
 use crate::registry::{KeyPath, RegistryError};
 use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
@@ -39,7 +39,7 @@ const WATCH: u32 = 1 << 31;
 
 /// A checkpoint as the database lists it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Listed {
+pub(super) struct ListedCheckpoint {
     /// The resource.
     pub resource: ResourceId,
     /// The number in its list.
@@ -52,7 +52,7 @@ pub(super) struct Listed {
 
 /// What is done with one checkpoint now.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum Doing {
+enum CheckpointActivity {
     Nothing,
     /// Its file is being read, to be restored.
     Reading,
@@ -66,9 +66,9 @@ enum Doing {
 
 /// One checkpoint.
 #[derive(Clone, Debug)]
-struct Slot {
-    listed: Listed,
-    doing: Doing,
+struct KeptCheckpoint {
+    listed: ListedCheckpoint,
+    doing: CheckpointActivity,
     /// The ticket of what is being done.
     ticket: u32,
     /// Why it was saved last, or is being saved.
@@ -93,7 +93,7 @@ enum Wait {
 #[derive(Clone, Debug)]
 struct Adding {
     asker: Asker,
-    listed: Listed,
+    listed: ListedCheckpoint,
     changes: Vec<DbChange>,
     online: bool,
     bytes: Vec<u8>,
@@ -102,7 +102,7 @@ struct Adding {
 /// The registry checkpoints of one node.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
-    slots: Vec<Option<Slot>>,
+    slots: Vec<Option<KeptCheckpoint>>,
     waits: BTreeMap<ResourceId, Wait>,
     adding: BTreeMap<u32, Adding>,
     /// Who waits for the first save of a key, by slot.
@@ -115,12 +115,12 @@ pub(super) struct Checkpoints {
 impl Checkpoints {
     /// Takes the list of the database. Files of checkpoints that are not in it any more are removed by the
     /// node that holds the quorum, and once more by the one that saved them, which may be the last to know.
-    pub fn load(&mut self, listed: Vec<Listed>, holds_quorum: bool, step: &mut Step<'_>) {
+    pub fn load(&mut self, listed: Vec<ListedCheckpoint>, holds_quorum: bool, step: &mut Turn<'_>) {
         for at in 0..self.slots.len() {
             let Some(slot) = &self.slots[at] else { continue };
             if !listed.contains(&slot.listed) {
                 let file = slot.listed.file.clone();
-                let saves = slot.watched || slot.doing != Doing::Nothing;
+                let saves = slot.watched || slot.doing != CheckpointActivity::Nothing;
                 self.unwatch(at, step);
                 self.slots[at] = None;
                 if holds_quorum || saves {
@@ -136,10 +136,10 @@ impl Checkpoints {
         self.look_at_waits(step);
     }
 
-    fn insert(&mut self, listed: Listed) {
-        let slot = Slot {
+    fn insert(&mut self, listed: ListedCheckpoint) {
+        let slot = KeptCheckpoint {
             listed,
-            doing: Doing::Nothing,
+            doing: CheckpointActivity::Nothing,
             ticket: 0,
             cause: SaveCause::Added,
             watched: false,
@@ -154,18 +154,18 @@ impl Checkpoints {
     }
 
     fn of(&self, resource: ResourceId) -> Vec<usize> {
-        let there = |slot: &Option<Slot>| {
+        let there = |slot: &Option<KeptCheckpoint>| {
             slot.as_ref().is_some_and(|slot| slot.listed.resource == resource)
         };
         (0..self.slots.len()).filter(|&at| there(&self.slots[at])).collect()
     }
 
-    fn slot(&mut self, at: usize) -> &mut Slot {
+    fn slot(&mut self, at: usize) -> &mut KeptCheckpoint {
         self.slots[at].as_mut().expect("slots are only named while they are there")
     }
 
     /// Restores the resource's keys; ends in `Restored`.
-    pub fn restore(&mut self, resource: ResourceId, step: &mut Step<'_>) {
+    pub fn restore(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
         self.waits.insert(resource, Wait::Restore);
         for at in self.of(resource) {
             self.unwatch(at, step);
@@ -173,7 +173,7 @@ impl Checkpoints {
             (slot.changed, slot.due) = (false, None);
             self.give_up(at);
             let slot = self.slot(at);
-            slot.doing = Doing::Reading;
+            slot.doing = CheckpointActivity::Reading;
             let file = slot.listed.file.clone();
             self.file(Some(at), file, QuorumFileOperation::Read, step);
         }
@@ -181,7 +181,7 @@ impl Checkpoints {
     }
 
     /// Watches the resource's keys, unless the restore has begun to.
-    pub fn watch(&mut self, resource: ResourceId, step: &mut Step<'_>) {
+    pub fn watch(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
         for at in self.of(resource) {
             if !self.slot(at).watched {
                 self.arm(at, step);
@@ -190,7 +190,7 @@ impl Checkpoints {
     }
 
     /// Saves the resource's keys a last time if `save`, and watches them no longer; ends in `Saved`.
-    pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut Step<'_>) {
+    pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut Turn<'_>) {
         self.waits.insert(resource, Wait::Save);
         for at in self.of(resource) {
             self.unwatch(at, step);
@@ -198,8 +198,12 @@ impl Checkpoints {
             (slot.changed, slot.due) = (false, None);
             match slot.doing {
                 _ if !save => self.give_up(at),
-                Doing::Saving | Doing::Writing(_) => slot.last_save = true,
-                Doing::Nothing | Doing::Reading | Doing::Restoring(_) => {
+                CheckpointActivity::Saving | CheckpointActivity::Writing(_) => {
+                    slot.last_save = true
+                }
+                CheckpointActivity::Nothing
+                | CheckpointActivity::Reading
+                | CheckpointActivity::Restoring(_) => {
                     self.save(at, SaveCause::Offline, step);
                 }
             }
@@ -211,17 +215,19 @@ impl Checkpoints {
     fn give_up(&mut self, at: usize) {
         let slot = self.slot(at);
         slot.last_save = false;
-        if let Doing::Writing(digest) = std::mem::replace(&mut slot.doing, Doing::Nothing) {
+        if let CheckpointActivity::Writing(digest) =
+            std::mem::replace(&mut slot.doing, CheckpointActivity::Nothing)
+        {
             let write = (slot.ticket, (slot.listed.resource, slot.listed.number, digest));
             self.given_up.insert(write.0, write.1);
         }
     }
 
     /// Saves every key of these resources anew (ClusterRecovery makes lost files again so).
-    pub fn save_all(&mut self, resources: &[ResourceId], step: &mut Step<'_>) {
+    pub fn save_all(&mut self, resources: &[ResourceId], step: &mut Turn<'_>) {
         for &resource in resources {
             for at in self.of(resource) {
-                if self.slot(at).doing == Doing::Nothing {
+                if self.slot(at).doing == CheckpointActivity::Nothing {
                     self.save(at, SaveCause::Recovered, step);
                 }
             }
@@ -233,10 +239,10 @@ impl Checkpoints {
     pub fn add(
         &mut self,
         asker: Asker,
-        listed: Listed,
+        listed: ListedCheckpoint,
         changes: Vec<DbChange>,
         online: bool,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let number = self.ticket();
         let ticket = Ticket { part: Part::Checkpoints, number };
@@ -246,10 +252,11 @@ impl Checkpoints {
     }
 
     /// The change of the list that `add` proposed is in the database, or will not be.
-    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         let Some(adding) = self.adding.remove(&number) else { return };
-        let there =
-            |slot: &Option<Slot>| slot.as_ref().is_some_and(|slot| slot.listed == adding.listed);
+        let there = |slot: &Option<KeptCheckpoint>| {
+            slot.as_ref().is_some_and(|slot| slot.listed == adding.listed)
+        };
         let at = self.slots.iter().position(there);
         match (result, at) {
             (Ok(()), Some(at)) => {
@@ -268,7 +275,7 @@ impl Checkpoints {
     }
 
     /// The registry answers.
-    pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply, step: &mut Step<'_>) {
+    pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply, step: &mut Turn<'_>) {
         if ticket.number & WATCH != 0 {
             return self.signalled((ticket.number & !WATCH) as usize, step);
         }
@@ -278,13 +285,15 @@ impl Checkpoints {
         let Some(at) = self.doing(ticket.number) else { return };
         let slot = self.slot(at);
         match (slot.doing.clone(), reply) {
-            (Doing::Saving, RegistryReply::Saved(Ok(bytes))) => self.write(at, bytes, step),
-            (Doing::Saving, RegistryReply::Saved(Err(_))) => {
+            (CheckpointActivity::Saving, RegistryReply::Saved(Ok(bytes))) => {
+                self.write(at, bytes, step)
+            }
+            (CheckpointActivity::Saving, RegistryReply::Saved(Err(_))) => {
                 // The key is gone, or closed to the service: there is nothing to save.
-                slot.doing = Doing::Nothing;
+                slot.doing = CheckpointActivity::Nothing;
                 self.done(at, Err(errors::FILE_NOT_FOUND), step);
             }
-            (Doing::Restoring(digest), RegistryReply::Restored(result)) => {
+            (CheckpointActivity::Restoring(digest), RegistryReply::Restored(result)) => {
                 self.restored(at, result.is_ok().then_some(digest), step);
             }
             _ => {}
@@ -292,7 +301,7 @@ impl Checkpoints {
     }
 
     /// The key that is being added was read for the first time: into the list with it, or a refusal.
-    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut Step<'_>) {
+    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut Turn<'_>) {
         let Some(adding) = self.adding.get_mut(&number) else { return };
         match reply {
             RegistryReply::Saved(Ok(bytes)) => {
@@ -312,44 +321,44 @@ impl Checkpoints {
     }
 
     /// A file operation has ended.
-    pub fn file_done(&mut self, ticket: Ticket, result: QuorumFileResult, step: &mut Step<'_>) {
+    pub fn file_done(&mut self, ticket: Ticket, result: QuorumFileResult, step: &mut Turn<'_>) {
         if let Some((resource, number, digest)) = self.given_up.remove(&ticket.number) {
             if result == QuorumFileResult::Done {
-                step.observe(Observation::CheckpointSaved { resource, number, digest });
+                step.observe(Sighting::CheckpointSaved { resource, number, digest });
             }
             return;
         }
         let Some(at) = self.doing(ticket.number) else { return };
         match (self.slot(at).doing.clone(), result) {
-            (Doing::Reading, QuorumFileResult::Content(bytes)) => {
+            (CheckpointActivity::Reading, QuorumFileResult::Content(bytes)) => {
                 let checked = step.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
                 let number = self.ticket();
                 let slot = self.slot(at);
-                (slot.doing, slot.ticket) = (Doing::Restoring(digest), number);
+                (slot.doing, slot.ticket) = (CheckpointActivity::Restoring(digest), number);
                 let key = slot.listed.key.clone();
                 let ticket = Ticket { part: Part::Checkpoints, number };
                 step.registry(ticket, RegistryAction::Restore { key, bytes, checked });
             }
-            (Doing::Reading, QuorumFileResult::Missing) => {
+            (CheckpointActivity::Reading, QuorumFileResult::Missing) => {
                 // Lost with its disk or folder: the node keeps what it has, and nobody is told.
-                self.slot(at).doing = Doing::Nothing;
+                self.slot(at).doing = CheckpointActivity::Nothing;
                 self.begin_watch(at, step);
                 self.look_at_waits(step);
             }
-            (Doing::Reading, _) => self.restored(at, None, step),
-            (Doing::Writing(digest), QuorumFileResult::Done) => {
+            (CheckpointActivity::Reading, _) => self.restored(at, None, step),
+            (CheckpointActivity::Writing(digest), QuorumFileResult::Done) => {
                 let slot = self.slot(at);
-                slot.doing = Doing::Nothing;
+                slot.doing = CheckpointActivity::Nothing;
                 let (resource, number) = (slot.listed.resource, slot.listed.number);
-                step.observe(Observation::CheckpointSaved { resource, number, digest });
+                step.observe(Sighting::CheckpointSaved { resource, number, digest });
                 self.done(at, Ok(()), step);
             }
-            (Doing::Writing(_), result) => {
+            (CheckpointActivity::Writing(_), result) => {
                 let full = result == QuorumFileResult::Full;
                 let error = if full { errors::DISK_FULL } else { errors::FILE_NOT_FOUND };
                 let slot = self.slot(at);
-                slot.doing = Doing::Nothing;
+                slot.doing = CheckpointActivity::Nothing;
                 if slot.watched {
                     slot.changed = true;
                     slot.due = Some(step.now.time + RETRY);
@@ -361,50 +370,50 @@ impl Checkpoints {
         }
     }
 
-    fn restored(&mut self, at: usize, digest: Option<u64>, step: &mut Step<'_>) {
+    fn restored(&mut self, at: usize, digest: Option<u64>, step: &mut Turn<'_>) {
         let slot = self.slot(at);
-        slot.doing = Doing::Nothing;
+        slot.doing = CheckpointActivity::Nothing;
         let (resource, number) = (slot.listed.resource, slot.listed.number);
         if digest.is_none() {
             let key = slot.listed.key.clone();
             step.log(ClusterEvent::CheckpointNotRestored { resource, key });
         }
-        step.observe(Observation::CheckpointRestored { resource, number, digest });
+        step.observe(Sighting::CheckpointRestored { resource, number, digest });
         self.begin_watch(at, step);
         self.look_at_waits(step);
     }
 
     /// After the restore, before the resource starts.
-    fn begin_watch(&mut self, at: usize, step: &mut Step<'_>) {
+    fn begin_watch(&mut self, at: usize, step: &mut Turn<'_>) {
         let Planted { restore_after_online, .. } = step.config.profile.planted;
         if !restore_after_online {
             self.arm(at, step);
         }
     }
 
-    fn arm(&mut self, at: usize, step: &mut Step<'_>) {
+    fn arm(&mut self, at: usize, step: &mut Turn<'_>) {
         let slot = self.slot(at);
         let key = slot.listed.key.clone();
         if !std::mem::replace(&mut slot.watched, true) {
             let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(Observation::CheckpointWatched { resource, number, watched: true });
+            step.observe(Sighting::CheckpointWatched { resource, number, watched: true });
         }
         let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
         step.registry(ticket, RegistryAction::Watch(key));
     }
 
-    fn unwatch(&mut self, at: usize, step: &mut Step<'_>) {
+    fn unwatch(&mut self, at: usize, step: &mut Turn<'_>) {
         let slot = self.slot(at);
         if std::mem::replace(&mut slot.watched, false) {
             let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(Observation::CheckpointWatched { resource, number, watched: false });
+            step.observe(Sighting::CheckpointWatched { resource, number, watched: false });
             let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
             step.registry(ticket, RegistryAction::Unwatch);
         }
     }
 
     /// Something below the key has changed; the watch is spent.
-    fn signalled(&mut self, at: usize, step: &mut Step<'_>) {
+    fn signalled(&mut self, at: usize, step: &mut Turn<'_>) {
         let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
         if !slot.watched {
             return;
@@ -418,32 +427,32 @@ impl Checkpoints {
         }
     }
 
-    fn save(&mut self, at: usize, cause: SaveCause, step: &mut Step<'_>) {
+    fn save(&mut self, at: usize, cause: SaveCause, step: &mut Turn<'_>) {
         let number = self.ticket();
         let slot = self.slot(at);
         slot.cause = cause;
         (slot.changed, slot.due, slot.last_save) = (false, None, false);
-        (slot.doing, slot.ticket) = (Doing::Saving, number);
+        (slot.doing, slot.ticket) = (CheckpointActivity::Saving, number);
         let key = slot.listed.key.clone();
         step.registry(Ticket { part: Part::Checkpoints, number }, RegistryAction::Save(key));
     }
 
-    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut Step<'_>) {
+    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut Turn<'_>) {
         let digest = hash_bytes(&bytes);
         let operation = match step.config.profile.checkpoint_atomic {
             true => QuorumFileOperation::Replace(bytes),
             false => QuorumFileOperation::Overwrite(bytes),
         };
         let slot = self.slot(at);
-        slot.doing = Doing::Writing(digest);
+        slot.doing = CheckpointActivity::Writing(digest);
         let (resource, number, cause) = (slot.listed.resource, slot.listed.number, slot.cause);
         let file = slot.listed.file.clone();
-        step.observe(Observation::CheckpointSaving { resource, number, cause, digest });
+        step.observe(Sighting::CheckpointSaving { resource, number, cause, digest });
         self.file(Some(at), file, operation, step);
     }
 
     /// A save has ended.
-    fn done(&mut self, at: usize, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    fn done(&mut self, at: usize, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         if let Some(asker) = self.asked.remove(&at) {
             answer(asker, result, step);
         }
@@ -461,10 +470,11 @@ impl Checkpoints {
     }
 
     /// Tells resources whose keys are all restored, or all saved.
-    fn look_at_waits(&mut self, step: &mut Step<'_>) {
+    fn look_at_waits(&mut self, step: &mut Turn<'_>) {
         let waiting: Vec<(ResourceId, Wait)> = self.waits.iter().map(|(&r, &w)| (r, w)).collect();
         for (resource, wait) in waiting {
-            let busy = |slot: &Slot| slot.doing != Doing::Nothing || slot.last_save;
+            let busy =
+                |slot: &KeptCheckpoint| slot.doing != CheckpointActivity::Nothing || slot.last_save;
             let slots = self.slots.iter().flatten();
             if slots.filter(|slot| slot.listed.resource == resource).any(busy) {
                 continue;
@@ -478,12 +488,12 @@ impl Checkpoints {
     }
 
     /// Saves what is due.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         for at in 0..self.slots.len() {
-            let due = |slot: &Slot| slot.due.is_some_and(|due| due <= step.now.time);
+            let due = |slot: &KeptCheckpoint| slot.due.is_some_and(|due| due <= step.now.time);
             if self.slots[at].as_ref().is_some_and(due) {
                 match self.slot(at).doing {
-                    Doing::Nothing => self.save(at, SaveCause::Changed, step),
+                    CheckpointActivity::Nothing => self.save(at, SaveCause::Changed, step),
                     // Busy with an older state: again when that is done.
                     _ => self.slot(at).due = None,
                 }
@@ -497,8 +507,10 @@ impl Checkpoints {
     }
 
     fn doing(&self, ticket: u32) -> Option<usize> {
-        let there = |slot: &Option<Slot>| {
-            slot.as_ref().is_some_and(|slot| slot.doing != Doing::Nothing && slot.ticket == ticket)
+        let there = |slot: &Option<KeptCheckpoint>| {
+            slot.as_ref().is_some_and(|slot| {
+                slot.doing != CheckpointActivity::Nothing && slot.ticket == ticket
+            })
         };
         self.slots.iter().position(there)
     }
@@ -513,7 +525,7 @@ impl Checkpoints {
         slot: Option<usize>,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let number = self.ticket();
         if let Some(at) = slot {
@@ -524,7 +536,7 @@ impl Checkpoints {
     }
 }
 
-fn answer(asker: Asker, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+fn answer(asker: Asker, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
     step.notice(Notice::Proposed { asker, result });
 }
 

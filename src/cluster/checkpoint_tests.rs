@@ -12,7 +12,7 @@ use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::VecDeque;
 
 /// Something that is done with the checkpoints.
-type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Step<'_>) + 'a>;
+type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a>;
 
 /// How much of a write has reached the disk when power fails.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -35,7 +35,7 @@ struct AroundCheckpoints {
     restored: Vec<ResourceId>,
     saved: Vec<ResourceId>,
     answers: Vec<(u32, Result<(), ClusterError>)>,
-    listed: Vec<Listed>,
+    listed: Vec<ListedCheckpoint>,
     keys: NodeKeys,
 }
 
@@ -54,8 +54,13 @@ impl Around for AroundCheckpoints {
 const KEY: &str = "Software\\Inventory";
 const R: ResourceId = ResourceId(3);
 
-fn listed(number: u32, key: &str) -> Listed {
-    Listed { resource: R, number, key: path(key), file: format!("MSCS\\{{3}}\\{number:08}.CPT") }
+fn listed(number: u32, key: &str) -> ListedCheckpoint {
+    ListedCheckpoint {
+        resource: R,
+        number,
+        key: path(key),
+        file: format!("MSCS\\{{3}}\\{number:08}.CPT"),
+    }
 }
 
 impl CheckpointLab {
@@ -71,7 +76,7 @@ impl CheckpointLab {
         self.act(|parts, step| parts.load(listed, true, step));
     }
 
-    fn act<'a>(&mut self, act: impl FnOnce(&mut Checkpoints, &mut Step<'_>) + 'a) {
+    fn act<'a>(&mut self, act: impl FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a) {
         self.act_boxed(Box::new(act));
     }
 
@@ -494,7 +499,8 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
 #[test]
 fn two_resources_with_one_key_take_what_is_the_others() {
     const S: ResourceId = ResourceId(4);
-    let of_s = Listed { resource: S, file: "MSCS\\{4}\\00000001.CPT".into(), ..listed(1, KEY) };
+    let of_s =
+        ListedCheckpoint { resource: S, file: "MSCS\\{4}\\00000001.CPT".into(), ..listed(1, KEY) };
     let mut lab = lab();
     lab.keys.registry.set(&path(KEY), "mine", Value::Dword(1)).expect("a value");
     lab.online();

@@ -8,11 +8,11 @@
 //! All disks of a node are renewed together, so an owner with many disks wakes no more often than one with
 //! a single disk. A disk is on the list from its first reservation to its release or its loss.
 
-use super::step::{Notice, Step};
+use super::step::{Notice, Turn};
 use crate::base::SimTime;
 use crate::cluster::{
-    ClusterConfig, ClusterEvent, DiskId, HaltReason, Observation, Part, ResourceKind, ScsiCommand,
-    ScsiResult, Ticket,
+    ClusterConfig, ClusterEvent, DiskId, HaltReason, Part, ResourceKind, ScsiCommand, ScsiResult,
+    Sighting, Ticket,
 };
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ const DISK_BITS: u32 = 16;
 #[derive(Debug, Default)]
 pub(super) struct DiskDriver {
     /// Disks somebody has asked for since the start.
-    disks: BTreeMap<DiskId, Disk>,
+    disks: BTreeMap<DiskId, ManagedDisk>,
     /// When the reservations are renewed next; `None` if this node holds no disk.
     renewal: Option<SimTime>,
     /// Commands sent.
@@ -39,7 +39,7 @@ pub(super) struct DiskDriver {
 
 /// One disk as this node deals with it.
 #[derive(Debug, Default)]
-struct Disk {
+struct ManagedDisk {
     held: bool,
     mounted: bool,
     /// Not renewed for now: its owner yields it to whoever challenges (KB 286342), and only looks, as often
@@ -50,7 +50,7 @@ struct Disk {
     /// The renewal under way.
     renewing: Option<(u32, SimTime)>,
     /// The command under way, and when it was sent.
-    busy: Option<(u32, Doing, SimTime)>,
+    busy: Option<(u32, DiskActivity, SimTime)>,
     wish: Wish,
     /// Reservations broken for the present wish.
     breaks: u8,
@@ -73,7 +73,7 @@ enum Wish {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Doing {
+enum DiskActivity {
     Reserve,
     Break,
     Mount,
@@ -103,7 +103,7 @@ impl DiskDriver {
     }
 
     /// Reserves and mounts a disk; one that is reserved already is only mounted. Ends in `DiskOnline`.
-    pub fn take(&mut self, disk: DiskId, skip: bool, conditional: bool, step: &mut Step<'_>) {
+    pub fn take(&mut self, disk: DiskId, skip: bool, conditional: bool, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.wish = Wish::Take { skip_chkdsk: skip, conditional_mount: conditional };
         it.breaks = 0;
@@ -111,7 +111,7 @@ impl DiskDriver {
     }
 
     /// Gives a disk back; ends in `DiskOffline`. `orderly` false leaves what is not yet written to its fate.
-    pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut Step<'_>) {
+    pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.wish = Wish::Give { orderly };
         it.wait = None;
@@ -119,29 +119,29 @@ impl DiskDriver {
     }
 
     /// The arbitration has reserved a disk by a command sent then: it is kept from now on.
-    pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut Step<'_>) {
+    pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
-            step.observe(Observation::DiskHeld { disk, held: true });
+            step.observe(Sighting::DiskHeld { disk, held: true });
         }
         it.renewed = it.renewed.max(sent);
         self.held(disk, step);
     }
 
     /// Stops renewing a disk, so that whoever challenges gets it; [`DiskDriver::adopt`] takes it back.
-    pub fn yield_to_others(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub fn yield_to_others(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && !std::mem::replace(&mut it.yielded, true)
         {
-            step.observe(Observation::DiskHeld { disk, held: false });
+            step.observe(Sighting::DiskHeld { disk, held: false });
         }
     }
 
     /// The reservation of a disk is gone: another node holds it, or the disk does not answer.
-    pub fn lost(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub fn lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-        step.observe(Observation::DiskHeld { disk, held: false });
+        step.observe(Sighting::DiskHeld { disk, held: false });
         match it.wish {
             Wish::Take { .. } => {
                 (it.wish, it.busy) = (Wish::Nothing, None);
@@ -158,7 +158,7 @@ impl DiskDriver {
     }
 
     /// A command of its own has ended.
-    pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut Step<'_>) {
+    pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut Turn<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if let Some((_, sent)) = it.renewing.filter(|(number, _)| *number == ticket.number) {
@@ -172,17 +172,17 @@ impl DiskDriver {
 
     /// Gives up everything at once, without a word to the disks: what the node has not written is not
     /// written any more, and its reservations stand until somebody breaks them.
-    pub fn halt(&mut self, step: &mut Step<'_>) {
+    pub fn halt(&mut self, step: &mut Turn<'_>) {
         for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
-            step.observe(Observation::DiskHeld { disk: *disk, held: false });
+            step.observe(Sighting::DiskHeld { disk: *disk, held: false });
         }
         *self = DiskDriver { commands: self.commands, ..DiskDriver::default() };
     }
 
     /// Acts on what is due.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
-        let is_due = |it: &Disk| it.wait.is_some_and(|wait| wait <= now);
+        let is_due = |it: &ManagedDisk| it.wait.is_some_and(|wait| wait <= now);
         let due: Vec<DiskId> =
             self.disks.iter().filter(|(_, it)| is_due(it)).map(|(disk, _)| *disk).collect();
         for disk in due {
@@ -203,7 +203,7 @@ impl DiskDriver {
     }
 
     /// Renews every reservation.
-    fn renew(&mut self, step: &mut Step<'_>) {
+    fn renew(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         let profile = &step.config.profile;
         let mut late = Vec::new();
@@ -234,7 +234,7 @@ impl DiskDriver {
         disk: DiskId,
         sent: SimTime,
         result: ScsiResult,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         match result {
@@ -266,34 +266,34 @@ impl DiskDriver {
     fn command_ended(
         &mut self,
         disk: DiskId,
-        doing: Doing,
+        doing: DiskActivity,
         sent: SimTime,
         result: ScsiResult,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         let now = step.now.time;
         match (doing, result) {
-            (Doing::Reserve, ScsiResult::Done) => {
+            (DiskActivity::Reserve, ScsiResult::Done) => {
                 it.renewed = sent;
                 self.held(disk, step);
             }
-            (Doing::Reserve, ScsiResult::Conflict) => {
+            (DiskActivity::Reserve, ScsiResult::Conflict) => {
                 if matches!(it.wish, Wish::Take { .. }) {
                     return self.break_reservation(disk, sent, step);
                 }
             }
-            (Doing::Break, ScsiResult::Done) => {
+            (DiskActivity::Break, ScsiResult::Done) => {
                 it.wait = Some(now + step.config.profile.data_disk_wait);
             }
-            (Doing::Mount, ScsiResult::Done) => it.mounted = it.held,
-            (Doing::Mount, ScsiResult::Conflict) => {
+            (DiskActivity::Mount, ScsiResult::Done) => it.mounted = it.held,
+            (DiskActivity::Mount, ScsiResult::Conflict) => {
                 step.log(ClusterEvent::ReservationLost { disk });
                 return self.lost(disk, step);
             }
-            (Doing::Dismount, _) => it.mounted = false,
-            (Doing::Release, _) => self.released(disk, step),
-            (Doing::Reserve | Doing::Break | Doing::Mount, failure) => {
+            (DiskActivity::Dismount, _) => it.mounted = false,
+            (DiskActivity::Release, _) => self.released(disk, step),
+            (DiskActivity::Reserve | DiskActivity::Break | DiskActivity::Mount, failure) => {
                 return self.take_failed(disk, failure, step);
             }
         }
@@ -301,7 +301,7 @@ impl DiskDriver {
     }
 
     /// Sends what comes next for a disk, if nothing is under way.
-    fn advance(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    fn advance(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if it.busy.is_some() {
             return;
@@ -313,14 +313,16 @@ impl DiskDriver {
                 return step.notice(Notice::DiskOnline { disk, ok: true });
             }
             Wish::Take { .. } if it.wait.is_some() => return,
-            Wish::Take { .. } if !it.held => (Doing::Reserve, ScsiCommand::Reserve),
+            Wish::Take { .. } if !it.held => (DiskActivity::Reserve, ScsiCommand::Reserve),
             Wish::Take { skip_chkdsk, conditional_mount } => {
-                (Doing::Mount, ScsiCommand::Mount { skip_chkdsk, conditional_mount })
+                (DiskActivity::Mount, ScsiCommand::Mount { skip_chkdsk, conditional_mount })
             }
-            Wish::Give { orderly: true } if it.mounted => (Doing::Dismount, ScsiCommand::Dismount),
+            Wish::Give { orderly: true } if it.mounted => {
+                (DiskActivity::Dismount, ScsiCommand::Dismount)
+            }
             Wish::Give { .. } if it.held => {
                 it.mounted = false;
-                (Doing::Release, ScsiCommand::Release)
+                (DiskActivity::Release, ScsiCommand::Release)
             }
             Wish::Give { .. } => {
                 it.wish = Wish::Nothing;
@@ -334,7 +336,7 @@ impl DiskDriver {
 
     /// The disk is reserved by another node, which is no member any more: its reservation is broken. Disks
     /// that met the same conflict before the reset share it, unless the version resets for each (Q234544).
-    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut Step<'_>) {
+    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         let Some(it) = self.disks.get_mut(&disk) else { return };
         it.breaks += 1;
@@ -349,13 +351,13 @@ impl DiskDriver {
             return;
         }
         let ticket = next_ticket(&mut self.commands, disk);
-        it.busy = Some((ticket.number, Doing::Break, step.now.time));
+        it.busy = Some((ticket.number, DiskActivity::Break, step.now.time));
         self.reset_sent = Some(step.now.time);
         step.scsi(ticket, disk, ScsiCommand::Reset);
     }
 
     /// A disk cannot be had, or cannot be mounted. One that is reserved is given back for another to try.
-    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut Step<'_>) {
+    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         match why {
             ScsiResult::Missing => step.log(ClusterEvent::DiskMissing { disk }),
@@ -369,29 +371,29 @@ impl DiskDriver {
         it.wish = Wish::Nothing;
         if it.held {
             let ticket = next_ticket(&mut self.commands, disk);
-            it.busy = Some((ticket.number, Doing::Release, step.now.time));
+            it.busy = Some((ticket.number, DiskActivity::Release, step.now.time));
             step.scsi(ticket, disk, ScsiCommand::Release);
         }
         step.notice(Notice::DiskOnline { disk, ok: false });
     }
 
-    fn held(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    fn held(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let next = step.now.time + step.config.profile.reservation_renewal;
         self.renewal.get_or_insert(next);
         if let Some(it) = self.disks.get_mut(&disk)
             && !it.held
         {
             it.held = true;
-            step.observe(Observation::DiskHeld { disk, held: true });
+            step.observe(Sighting::DiskHeld { disk, held: true });
         }
     }
 
-    fn released(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    fn released(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && it.held
         {
             (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-            step.observe(Observation::DiskHeld { disk, held: false });
+            step.observe(Sighting::DiskHeld { disk, held: false });
         }
         self.rest_if_idle();
     }

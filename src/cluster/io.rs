@@ -148,7 +148,7 @@ pub enum ClusterOutput {
         /// For the answer.
         ticket: Ticket,
         /// Where.
-        place: Place,
+        place: FilePlace,
         /// Path below it, with backslashes: `MSCS\quolog.log`.
         path: String,
         /// What.
@@ -183,7 +183,7 @@ pub enum ClusterOutput {
     /// The service has stopped in order.
     Stopped,
     /// Something to measure or to judge; no effect.
-    Observe(Observation),
+    Observe(Sighting),
 }
 
 /// A SCSI command, or a step of the file system above it.
@@ -235,7 +235,7 @@ pub const CLUSDB: &str = "CLUSDB";
 
 /// Where a file is.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum FilePlace {
     /// On the node's own system disk, below `%SystemRoot%\Cluster`.
     Own,
     /// On a disk of the shared bus that this node has mounted.
@@ -497,7 +497,7 @@ pub enum SaveCause {
 
 /// What those who measure and judge are told.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Observation {
+pub enum Sighting {
     /// The node has formed a cluster.
     Formed,
     /// The node has joined one.

@@ -48,9 +48,9 @@ pub use config::{
 pub use database::Database;
 pub use events::ClusterEvent;
 pub use io::{
-    CLUSDB, ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FileResult, GaveUp,
-    HaltReason, Observation, Part, Place, RegistryAction, RegistryReply, ResourceCall,
-    ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
+    CLUSDB, ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FilePlace,
+    FileResult, GaveUp, HaltReason, Part, RegistryAction, RegistryReply, ResourceCall,
+    ResourceEvent, SaveCause, ScsiCommand, ScsiResult, Sighting, StartSwitches, Ticket,
 };
 pub use node::{ClusterNode, PORT};
 pub use profile::{BadLog, ClusterProfile, ClusterVersion, Planted, Survival};

@@ -7,15 +7,15 @@
 use crate::base::{Now, Outbox};
 use crate::cluster::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, DbChange, DiskId, FileOperation,
-    GroupId, HaltReason, NodeId, NodeSet, Observation, Part, Place, RegistryAction, ResourceId,
-    ResourceState, ScsiCommand, Ticket, Update,
+    FilePlace, GroupId, HaltReason, NodeId, NodeSet, Part, RegistryAction, ResourceId,
+    ResourceState, ScsiCommand, Sighting, Ticket, Update,
 };
 use crate::registry::KeyPath;
 use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::VecDeque;
 
 /// What a part is handed while it acts.
-pub(super) struct Step<'a> {
+pub(super) struct Turn<'a> {
     /// Now.
     pub now: Now,
     /// The cluster as set up.
@@ -131,7 +131,7 @@ pub(super) enum Asker {
     Control(u32),
 }
 
-impl Step<'_> {
+impl Turn<'_> {
     /// Tells the other parts.
     pub fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
@@ -143,7 +143,7 @@ impl Step<'_> {
     }
 
     /// Tells those who watch.
-    pub fn observe(&mut self, observation: Observation) {
+    pub fn observe(&mut self, observation: Sighting) {
         self.out.push(ClusterOutput::Observe(observation));
     }
 
@@ -154,7 +154,7 @@ impl Step<'_> {
 
     /// Tells those who watch that a resource has another state.
     pub fn resource_state(&mut self, resource: ResourceId, state: ResourceState) {
-        self.observe(Observation::Resource { resource, state });
+        self.observe(Sighting::Resource { resource, state });
     }
 
     /// Asks for a SCSI command.
@@ -163,7 +163,13 @@ impl Step<'_> {
     }
 
     /// Asks for a file operation.
-    pub fn file(&mut self, ticket: Ticket, place: Place, path: String, operation: FileOperation) {
+    pub fn file(
+        &mut self,
+        ticket: Ticket,
+        place: FilePlace,
+        path: String,
+        operation: FileOperation,
+    ) {
         self.out.push(ClusterOutput::File { ticket, place, path, operation });
     }
 

@@ -1,6 +1,6 @@
 //! Who a client is to a server.
 
-use super::message::{HardwareAddress, Message};
+use super::message::{DhcpMessage, HardwareAddress};
 use super::options::CLIENT_ID_MAX;
 use dhcproto::v4::OptionCode;
 use std::fmt;
@@ -23,7 +23,7 @@ impl ClientId {
     }
 
     /// Who sent this message; `None` if it has neither option 61 nor a hardware address.
-    pub fn of(message: &Message) -> Option<ClientId> {
+    pub fn of(message: &DhcpMessage) -> Option<ClientId> {
         match message.options.get(OptionCode::ClientIdentifier) {
             Some(id) => ClientId::from_bytes(id),
             None if message.hardware.as_bytes().is_empty() => None,

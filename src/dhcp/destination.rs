@@ -1,6 +1,6 @@
 //! Where an answer goes.
 
-use super::message::{CLIENT_PORT, HardwareAddress, Message, SERVER_PORT};
+use super::message::{CLIENT_PORT, DhcpMessage, HardwareAddress, SERVER_PORT};
 use dhcproto::v4::MessageType;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -23,7 +23,7 @@ pub enum Destination {
 
 impl Destination {
     /// Where a server sends this answer (RFC 2131 4.1).
-    pub(super) fn of_reply(reply: &Message) -> Destination {
+    pub(super) fn of_reply(reply: &DhcpMessage) -> Destination {
         if !reply.relay.is_unspecified() {
             return Destination::Host(SocketAddrV4::new(reply.relay, SERVER_PORT));
         }
@@ -35,7 +35,7 @@ impl Destination {
 
     /// How an answer reaches a client on the subnet (RFC 2131 4.1, RFC 1542 4.1.2). A client that is refused
     /// its address cannot be reached at it.
-    pub(super) fn on_subnet(reply: &Message) -> Destination {
+    pub(super) fn on_subnet(reply: &DhcpMessage) -> Destination {
         if reply.broadcast || reply.yours.is_unspecified() || reply.kind == MessageType::Nak {
             return Destination::Subnet;
         }

@@ -93,7 +93,7 @@ impl fmt::Debug for HardwareAddress {
 
 /// A DHCP message. `sname` and `file` are for machines that boot from the network and are left out.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Message {
+pub struct DhcpMessage {
     /// Whether it goes to a server.
     pub is_request: bool,
     /// Its type, option 53.
@@ -120,10 +120,10 @@ pub struct Message {
     pub options: Options,
 }
 
-impl Message {
+impl DhcpMessage {
     /// A request of a client without address.
-    pub fn request(kind: MessageType, xid: u32, hardware: HardwareAddress) -> Message {
-        Message {
+    pub fn request(kind: MessageType, xid: u32, hardware: HardwareAddress) -> DhcpMessage {
+        DhcpMessage {
             is_request: true,
             kind,
             hops: 0,
@@ -140,8 +140,8 @@ impl Message {
     }
 
     /// An answer to this message, still without options (RFC 2131 4.3.1, table 3).
-    pub fn reply(&self, kind: MessageType) -> Message {
-        Message {
+    pub fn reply(&self, kind: MessageType) -> DhcpMessage {
+        DhcpMessage {
             is_request: false,
             kind,
             hops: 0,
@@ -155,7 +155,7 @@ impl Message {
     }
 
     /// Reads a message.
-    pub fn decode(bytes: &[u8]) -> Result<Message, DamagedMessage> {
+    pub fn decode(bytes: &[u8]) -> Result<DhcpMessage, DamagedMessage> {
         let Ok(header) = borrowed::Message::new(bytes) else {
             return Err(DamagedMessage::Short(bytes.len()));
         };
@@ -187,7 +187,7 @@ impl Message {
         let mut hardware =
             HardwareAddress { kind: bytes[1], len: header.hlen(), ..HardwareAddress::default() };
         hardware.bytes[..header.hlen().into()].copy_from_slice(header.chaddr());
-        Ok(Message {
+        Ok(DhcpMessage {
             is_request,
             kind: kind.into(),
             hops: header.hops(),

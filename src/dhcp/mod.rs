@@ -25,13 +25,14 @@ pub use client_id::ClientId;
 pub use destination::Destination;
 pub use dhcproto::v4::{MessageType, OptionCode};
 pub use message::{
-    CLIENT_PORT, DamagedMessage, HardwareAddress, MESSAGE_MIN, Message, SERVER_PORT,
+    CLIENT_PORT, DamagedMessage, DhcpMessage, HardwareAddress, MESSAGE_MIN, SERVER_PORT,
 };
 pub use options::{DamagedOption, Options};
 pub use relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
 pub use server::{
-    AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, Place,
-    Refusal, Reservation, ScopeConfig, ServerEvent, ServerInput, ServerOutput, StoredLease, Subnet,
+    AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionPlace,
+    Refusal, Reservation, ScopeConfig, ScopeSubnet, ServerEvent, ServerInput, ServerOutput,
+    StoredLease,
 };
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! the client is.
 
 use super::Destination;
-use super::message::{HOPS, Message, RELAY, SERVER_PORT};
+use super::message::{DhcpMessage, HOPS, RELAY, SERVER_PORT};
 use crate::base::{ByteRange, Machine, Now, Outbox, SimTime};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -65,7 +65,12 @@ impl RelayAgent {
         RelayAgent { config, interfaces }
     }
 
-    fn request(&mut self, message: &Message, input: RelayInput<'_>, out: &mut Outbox<RelayOutput>) {
+    fn request(
+        &mut self,
+        message: &DhcpMessage,
+        input: RelayInput<'_>,
+        out: &mut Outbox<RelayOutput>,
+    ) {
         if message.hops >= self.config.hops_max {
             return;
         }
@@ -86,7 +91,12 @@ impl RelayAgent {
         }
     }
 
-    fn reply(&mut self, message: &Message, input: RelayInput<'_>, out: &mut Outbox<RelayOutput>) {
+    fn reply(
+        &mut self,
+        message: &DhcpMessage,
+        input: RelayInput<'_>,
+        out: &mut Outbox<RelayOutput>,
+    ) {
         // An answer to another relay, seen by chance, goes nowhere.
         let Some(&interface) = self.interfaces.iter().find(|&&own| own == message.relay) else {
             return;
@@ -101,7 +111,7 @@ impl Machine for RelayAgent {
     type Output = RelayOutput;
 
     fn handle(&mut self, input: RelayInput<'_>, _: Now, out: &mut Outbox<RelayOutput>) {
-        match Message::decode(input.bytes) {
+        match DhcpMessage::decode(input.bytes) {
             Ok(message) if message.is_request => self.request(&message, input, out),
             Ok(message) => self.reply(&message, input, out),
             Err(_) => {}

@@ -7,7 +7,7 @@
 use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::slug;
 use crate::measure::distribution::Distribution;
-use crate::measure::lookups::{Answer, Outage};
+use crate::measure::lookups::{LookupResult, Outage};
 use crate::measure::{Measure, faults};
 use crate::scenario::{Occurrence, Plan};
 
@@ -56,11 +56,11 @@ impl Damages {
     }
 
     /// A look-up that began then came out so.
-    pub(super) fn answered(&mut self, began: SimTime, answer: Answer) {
+    pub(super) fn answered(&mut self, began: SimTime, answer: LookupResult) {
         let (failed, stale) = match answer {
-            Answer::Failed => (1, 0),
-            Answer::Stale | Answer::Wrong | Answer::Ghost => (0, 1),
-            Answer::Right | Answer::RightlyAbsent => return,
+            LookupResult::Failed => (1, 0),
+            LookupResult::Stale | LookupResult::Wrong | LookupResult::Ghost => (0, 1),
+            LookupResult::Right | LookupResult::RightlyAbsent => return,
         };
         for damage in self.0.iter_mut().filter(|d| d.from <= began && began <= d.aftermath) {
             damage.failed += failed;

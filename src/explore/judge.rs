@@ -3,8 +3,8 @@
 use super::faults::{stretches_of, times_of};
 use super::signal::{Judged, Mode, Signal, Truth};
 use super::tallies::{
-    Counted, count, judge_measure, judge_stretches, judge_tallies, less_silence, measure_is_final,
-    windows_of,
+    CountedLookups, count, judge_measure, judge_stretches, judge_tallies, less_silence,
+    measure_is_final, windows_of,
 };
 use crate::base::{SimDuration, SimTime};
 use crate::measure::figures::so_many;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 enum Follow {
     Signal(Signal),
     /// Counted per stretch, judged at the end.
-    Tally(Vec<(SimTime, SimTime)>, Vec<Counted>),
+    Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
     /// Judged at the end from the measures alone.
     Measure,
     /// Judged at the end from what was seen in these stretches.
@@ -398,7 +398,7 @@ impl Follow {
             None => stretches.to_vec(),
         };
         stretches.sort();
-        let counted = vec![Counted::default(); stretches.len()];
+        let counted = vec![CountedLookups::default(); stretches.len()];
         Follow::Tally(stretches, counted)
     }
 

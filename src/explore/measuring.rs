@@ -2,7 +2,7 @@
 
 use super::damage::{Damages, labels};
 use crate::base::{SimDuration, SimTime};
-use crate::measure::lookups::{Answer, Lookup, Lookups};
+use crate::measure::lookups::{Lookup, LookupResult, Lookups};
 use crate::measure::losses::Losses;
 use crate::measure::{Heading, Readings, Watcher, faults, network};
 use crate::net::MediumCounters;
@@ -80,7 +80,7 @@ impl Measuring {
         }
         self.lookups.charts(&mut out.series, &mut out.histograms);
         if self.lookups.count() > 0 {
-            let astray = [Answer::Stale, Answer::Wrong, Answer::Ghost];
+            let astray = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
             let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
             out.under(Heading::Names).extend(self.losses.measures(end, stale));
         }

@@ -2,7 +2,7 @@
 
 use crate::base::{SimDuration, SimTime};
 use crate::measure::Series;
-use crate::measure::lookups::{Answer, JUDGED};
+use crate::measure::lookups::{JUDGED, LookupResult};
 use crate::scenario::{Ended, HostRef, Plan, ProbePlan, Source};
 use crate::sim::World;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl Probes {
         for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
             match &probe.what.from {
                 Source::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
-                    watch.right += u64::from(lookup.answer == Answer::Right);
+                    watch.right += u64::from(lookup.answer == LookupResult::Right);
                     watch.judged += u64::from(JUDGED.contains(&lookup.answer));
                 }
                 Source::Lookup(host, wanted, _) if *host == client && wanted == name => {

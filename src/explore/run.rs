@@ -10,7 +10,7 @@ use crate::measure::{NotableEvent, Readings, RunResult};
 use crate::net::Capture;
 use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
 use crate::sim::kernel::{self, Kernel};
-use crate::sim::trace::{self, Dispatched, Observer, Recording};
+use crate::sim::trace::{self, Dispatched, Observer, RunTrace};
 use crate::sim::{World, kind};
 use std::sync::Arc;
 
@@ -53,7 +53,7 @@ struct Running {
     watch: Watch,
 }
 
-impl kernel::World for Running {
+impl kernel::Actors for Running {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if event.time > self.watch.probes.next {
             self.watch.probes.take(event.time, &self.world);
@@ -102,7 +102,7 @@ pub fn run(
         Some(trace) => {
             let (result, _) = run_observed(name, plan, options, |names, watch| {
                 let moments = watch.timeline.moments.insert(Moments::default()).clone();
-                Words { names, trace, moments }
+                ActorNames { names, trace, moments }
             })?;
             Ok(result)
         }
@@ -121,7 +121,7 @@ pub fn first_difference(
     until: Option<SimTime>,
 ) -> Result<Option<String>, BuildError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
-    let recording = |_, _: &mut Watch| Recording::default();
+    let recording = |_, _: &mut Watch| RunTrace::default();
     let (result, first) = run_observed(name, plan, options(), recording)?;
     let (_, second) = run_observed(name, plan, options(), recording)?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
@@ -130,7 +130,7 @@ pub fn first_difference(
 
 fn in_words(difference: &trace::Difference, names: &[&str]) -> String {
     let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
-    let one = |happening: &Option<trace::Happening>| match happening {
+    let one = |happening: &Option<trace::TracedEvent>| match happening {
         None => "nothing: that run was over".to_string(),
         Some(h) => {
             let event = h.dispatched.event;
@@ -235,13 +235,13 @@ fn run_observed<O: Observer>(
 }
 
 /// Shows events with the names of their actors.
-struct Words<'a> {
+struct ActorNames<'a> {
     names: Vec<String>,
     trace: &'a mut dyn FnMut(&TraceLine<'_>),
     moments: Moments,
 }
 
-impl Observer for Words<'_> {
+impl Observer for ActorNames<'_> {
     fn dispatched(&mut self, dispatched: &Dispatched) {
         let name = |actor: ActorId| self.names.get(actor.0 as usize).map_or("", String::as_str);
         (self.trace)(&TraceLine {

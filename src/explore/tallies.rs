@@ -7,13 +7,13 @@ use super::signal::{Judged, Mode};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::Definition;
 use crate::measure::figures::value as in_words;
-use crate::measure::lookups::Answer;
+use crate::measure::lookups::LookupResult;
 use crate::measure::{Measure, Verdict, catalogue, faults};
 use crate::scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
 
 /// Look-ups counted within a stretch.
 #[derive(Copy, Clone, Default, Debug)]
-pub(super) struct Counted {
+pub(super) struct CountedLookups {
     /// What the condition limits: right answers, stale ones...
     hits: u64,
     /// What that is a share of.
@@ -23,7 +23,7 @@ pub(super) struct Counted {
     ghosts: u64,
 }
 
-impl Counted {
+impl CountedLookups {
     /// Whether what was counted keeps to the condition.
     pub(super) fn holds(&self, tally: &Tally) -> bool {
         (tally.holds)(self.hits, self.all)
@@ -44,12 +44,12 @@ pub(super) fn windows_of(
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
-    answer: Answer,
+    answer: LookupResult,
     stretches: &[(SimTime, SimTime)],
-    counted: &mut [Counted],
+    counted: &mut [CountedLookups],
 ) {
     let (hit, counts) = (tally.counts)(answer);
-    let ghost = !counts && answer == Answer::Ghost;
+    let ghost = !counts && answer == LookupResult::Ghost;
     if !(counts || ghost) || client.place_in(&tally.hosts).is_none() {
         return;
     }
@@ -68,11 +68,16 @@ pub(super) fn count(
 }
 
 /// A stretch, and what was counted in it.
-type Seen = ((SimTime, SimTime), Counted);
+type CountedStretch = ((SimTime, SimTime), CountedLookups);
 
 /// The verdict on what was counted. `Never` is turned round by the caller.
-pub(super) fn judge_tallies(tally: &Tally, mode: Mode, all: &[Seen], end: SimTime) -> Judged {
-    let seen: Vec<&Seen> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
+pub(super) fn judge_tallies(
+    tally: &Tally,
+    mode: Mode,
+    all: &[CountedStretch],
+    end: SimTime,
+) -> Judged {
+    let seen: Vec<&CountedStretch> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
     let ghosts: u64 = all.iter().map(|(_, counted)| counted.ghosts).sum();
     let ghosts = match ghosts {
         0 => String::new(),
@@ -81,7 +86,7 @@ pub(super) fn judge_tallies(tally: &Tally, mode: Mode, all: &[Seen], end: SimTim
     if seen.is_empty() {
         return (Verdict::NotJudged, format!("{}{ghosts}", tally.none));
     }
-    let text = |t: &Counted| {
+    let text = |t: &CountedLookups| {
         let share = t.hits as f64 * 100.0 / t.all as f64;
         format!("{} of {} ({share:.2} %)", t.hits, t.all)
     };
@@ -100,7 +105,7 @@ pub(super) fn judge_tallies(tally: &Tally, mode: Mode, all: &[Seen], end: SimTim
             (Verdict::Fail, format!("{} from {from} to {until}", text(t)))
         }
         (_, None, _) => {
-            let total = seen.iter().fold(Counted::default(), |a, (_, b)| Counted {
+            let total = seen.iter().fold(CountedLookups::default(), |a, (_, b)| CountedLookups {
                 hits: a.hits + b.hits,
                 all: a.all + b.all,
                 ghosts: 0,
@@ -111,7 +116,11 @@ pub(super) fn judge_tallies(tally: &Tally, mode: Mode, all: &[Seen], end: SimTim
 }
 
 /// What windows without a look-up make of a verdict that is otherwise "pass"; see the top of the file.
-pub(super) fn less_silence((verdict, detail): Judged, mode: Mode, tallies: &[Counted]) -> Judged {
+pub(super) fn less_silence(
+    (verdict, detail): Judged,
+    mode: Mode,
+    tallies: &[CountedLookups],
+) -> Judged {
     let silent = tallies.iter().filter(|tally| tally.all == 0).count();
     let each = matches!(mode, Mode::Always | Mode::Never);
     if silent == 0 || !each || verdict != Verdict::Pass {

@@ -21,7 +21,7 @@ mod slow_disk;
 mod wipe;
 
 use crate::net::{Carrier, RuleEffect};
-use crate::scenario::document::{Entry, Node};
+use crate::scenario::document::{Entry, Item};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{

@@ -33,8 +33,8 @@ pub(super) fn by_odds(
 }
 
 /// Links, subnets or hosts, all of one sort; and the same in words.
-fn scopes(build: &mut Build<'_>, node: &Node) -> Option<(Vec<RuleScope>, String)> {
-    let names: Vec<&str> = node.items().iter().filter_map(Node::text).collect();
+fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
+    let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
     let link = |n: &&str| build.plan.links.iter().any(|l| l.name == **n);
     if !names.is_empty() && names.iter().all(link) {
         let (links, says) = build.hit_links(node);

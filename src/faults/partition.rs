@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::base::ActorId;
-use crate::net::{Members, SubnetId};
-use crate::scenario::document::Value;
+use crate::net::{SideMembers, SubnetId};
+use crate::scenario::document::Toml;
 
 pub(super) const PARTITION: Word<Fault> = word(
     key("partition", Either(WAYS), "Two sides cannot talk."),
@@ -31,16 +31,16 @@ struct Side {
     hosts: Vec<HostRef>,
 }
 
-fn partition(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
+fn partition(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
     let (from_node, to_node, one_way) = match &node.value {
-        Value::List(items) => {
+        Toml::List(items) => {
             let [from, to] = items.as_slice() else {
                 build.mistake(node.span, "a partition has two sides");
                 return None;
             };
             (from, to, false)
         }
-        Value::Table(table) => {
+        Toml::Table(table) => {
             let one_way = table.is_on("one_way");
             (table.get("from")?, table.get("to")?, one_way)
         }
@@ -63,7 +63,7 @@ fn partition(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
 }
 
 impl Side {
-    fn read(build: &mut Build<'_>, node: &Node) -> Side {
+    fn read(build: &mut Build<'_>, node: &Item) -> Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
@@ -88,8 +88,8 @@ impl Side {
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
     }
 
-    fn members(&self) -> Members {
-        Members {
+    fn members(&self) -> SideMembers {
+        SideMembers {
             subnets: self.subnets.clone(),
             hosts: self.hosts.iter().map(|host| ActorId(host.0)).collect(),
         }

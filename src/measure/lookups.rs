@@ -38,7 +38,7 @@ measures! {
 /// How a look-up came out, held against what was true at that moment.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
-pub enum Answer {
+pub enum LookupResult {
     /// The address at which the name's holder really is; of a group, at which a live member is.
     Right,
     /// An address the name's holder once had.
@@ -55,7 +55,8 @@ pub enum Answer {
 }
 
 /// How a look-up can come out that could have succeeded.
-pub const JUDGED: [Answer; 4] = [Answer::Right, Answer::Stale, Answer::Wrong, Answer::Failed];
+pub const JUDGED: [LookupResult; 4] =
+    [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
 /// Number of kinds of answers.
 pub const ANSWERS: usize = 6;
@@ -74,7 +75,7 @@ pub struct Lookup {
     /// When it ended.
     pub ended: SimTime,
     /// How it came out.
-    pub answer: Answer,
+    pub answer: LookupResult,
 }
 
 /// Counts of one window of time at one site.
@@ -134,7 +135,7 @@ impl Lookups {
     /// answer ended one.
     pub fn record(&mut self, lookup: &Lookup) -> Option<Outage> {
         let took = lookup.ended.since(lookup.started);
-        let slow = lookup.answer == Answer::Right && took > self.slow_after;
+        let slow = lookup.answer == LookupResult::Right && took > self.slow_after;
         let slot = (lookup.ended.0 / self.window.0) as usize * self.sites.len();
         if self.windows.len() <= slot {
             self.windows.resize(slot + self.sites.len(), Window::default());
@@ -147,7 +148,7 @@ impl Lookups {
         self.time.record_duration(took);
         let pair = (lookup.client, lookup.target);
         let (since, until) = match lookup.answer {
-            Answer::Failed | Answer::Stale | Answer::Wrong => {
+            LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
                 let (since, last) = (lookup.started, lookup.ended);
                 let new = Unresolved { since, last, another: None, alone: false };
                 let open = self.unresolved.entry(pair).or_insert(new);
@@ -155,7 +156,7 @@ impl Lookups {
                 open.last = last;
                 return None;
             }
-            Answer::Right => {
+            LookupResult::Right => {
                 let own = self.unresolved.remove(&pair);
                 let others = (lookup.client, 0)..=(lookup.client, u32::MAX);
                 for (_, open) in self.unresolved.range_mut(others) {
@@ -168,7 +169,7 @@ impl Lookups {
                 }
             }
             // Nobody can resolve it now, but before its holder went down somebody could have.
-            Answer::Ghost | Answer::RightlyAbsent => {
+            LookupResult::Ghost | LookupResult::RightlyAbsent => {
                 let open = self.unresolved.remove(&pair)?;
                 (open.since, open.last)
             }
@@ -193,7 +194,7 @@ impl Lookups {
     }
 
     /// How many look-ups came out so.
-    pub fn total(&self, answer: Answer) -> u64 {
+    pub fn total(&self, answer: LookupResult) -> u64 {
         self.totals[answer as usize]
     }
 
@@ -204,7 +205,7 @@ impl Lookups {
 
     /// Right answers, slow ones included, among all that were judged and could have succeeded.
     pub fn success(&self) -> (u64, u64) {
-        (self.total(Answer::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
+        (self.total(LookupResult::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
     }
 
     /// The measures of a scenario in which somebody looks names up.
@@ -219,10 +220,10 @@ impl Lookups {
         // Of no look-up at all none has failed, but that says nothing.
         if all > 0 {
             let total = |answer| self.total(answer) as f64;
-            out.push(FAILED.count(&[], total(Answer::Failed)));
-            out.push(STALE.count(&[], total(Answer::Stale) + total(Answer::Ghost)));
-            out.push(WRONG.count(&[], total(Answer::Wrong)));
-            out.push(GHOST.count(&[], total(Answer::Ghost)));
+            out.push(FAILED.count(&[], total(LookupResult::Failed)));
+            out.push(STALE.count(&[], total(LookupResult::Stale) + total(LookupResult::Ghost)));
+            out.push(WRONG.count(&[], total(LookupResult::Wrong)));
+            out.push(GHOST.count(&[], total(LookupResult::Ghost)));
             out.push(SLOW.count(&[], self.slow as f64));
             out.push(STILL_UNRESOLVED.count(&[], self.unresolved.len() as f64));
         }
@@ -245,7 +246,7 @@ impl Lookups {
             let (mut right, mut judged) = (0u64, 0u64);
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
-                right += u64::from(w.answers[Answer::Right as usize] - late);
+                right += u64::from(w.answers[LookupResult::Right as usize] - late);
                 judged += JUDGED.iter().map(|&a| u64::from(w.answers[a as usize])).sum::<u64>();
             }
             if judged > 0 {
@@ -278,18 +279,18 @@ mod tests {
         )
     }
 
-    fn lookup(from: u64, to: u64, answer: Answer) -> Lookup {
+    fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {
         Lookup { client: 1, site: 1, target: 7, started: at(from), ended: at(to), answer }
     }
 
     #[test]
     fn an_outage_lasts_from_the_first_failure_to_the_first_right_answer() {
         let mut l = lookups();
-        assert_eq!(l.record(&lookup(0, 1, Answer::Right)), None);
-        assert_eq!(l.record(&lookup(10, 21, Answer::Failed)), None);
-        assert_eq!(l.record(&lookup(70, 71, Answer::Stale)), None);
+        assert_eq!(l.record(&lookup(0, 1, LookupResult::Right)), None);
+        assert_eq!(l.record(&lookup(10, 21, LookupResult::Failed)), None);
+        assert_eq!(l.record(&lookup(70, 71, LookupResult::Stale)), None);
         assert_eq!(l.unresolved.len(), 1);
-        let ended = l.record(&lookup(300, 300, Answer::Right));
+        let ended = l.record(&lookup(300, 300, LookupResult::Right));
         assert_eq!(ended, Some(Outage { since: at(10), until: at(300), is_over: true }));
         assert_eq!(l.success(), (2, 4));
     }
@@ -299,8 +300,8 @@ mod tests {
         let longest =
             |l: &Lookups| UNRESOLVED_TIME.of(&[], &l.outages).map_or(0.0, |m| m.max.round());
         let mut l = lookups();
-        l.record(&lookup(10, 21, Answer::Failed));
-        l.record(&lookup(70, 80, Answer::Failed));
+        l.record(&lookup(10, 21, LookupResult::Failed));
+        l.record(&lookup(70, 80, LookupResult::Failed));
         let mut off = l.clone();
         let open = Outage { since: at(10), until: at(500), is_over: false };
         assert_eq!(l.end(at(500), |_| true), [open]);
@@ -308,25 +309,25 @@ mod tests {
         off.end(at(500), |_| false);
         assert_eq!(longest(&off), 70.0, "a client that is off misses nothing");
         let mut elsewhere = lookups();
-        let other = |from, to| Lookup { target: 8, ..lookup(from, to, Answer::Right) };
-        elsewhere.record(&lookup(10, 21, Answer::Failed));
+        let other = |from, to| Lookup { target: 8, ..lookup(from, to, LookupResult::Right) };
+        elsewhere.record(&lookup(10, 21, LookupResult::Failed));
         elsewhere.record(&other(40, 40));
         let mut alone = elsewhere.clone();
         let back = Outage { since: at(10), until: at(40), is_over: true };
         assert_eq!(elsewhere.end(at(500), |_| true), [back]);
-        alone.record(&lookup(50, 60, Answer::Failed));
+        alone.record(&lookup(50, 60, LookupResult::Failed));
         alone.record(&other(70, 70));
         assert_eq!(alone.end(at(500), |_| true), [open], "other names say nothing about this one");
         let mut gone = lookups();
-        gone.record(&lookup(10, 80, Answer::Failed));
-        let over = gone.record(&lookup(300, 301, Answer::RightlyAbsent));
+        gone.record(&lookup(10, 80, LookupResult::Failed));
+        let over = gone.record(&lookup(300, 301, LookupResult::RightlyAbsent));
         assert_eq!(over, Some(Outage { since: at(10), until: at(80), is_over: true }));
     }
 
     #[test]
     fn a_slow_right_answer_is_an_outage_of_its_own_length() {
         let mut l = lookups();
-        let ended = l.record(&lookup(100, 105, Answer::Right));
+        let ended = l.record(&lookup(100, 105, LookupResult::Right));
         assert_eq!(ended, Some(Outage { since: at(100), until: at(105), is_over: true }));
         let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
         l.measures(&mut m);

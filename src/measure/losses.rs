@@ -12,7 +12,7 @@
 //! again. A name that is known again within [`LOST_AFTER`] was on its way.
 
 use super::definition::measures;
-use super::lookups::{Answer, Lookup};
+use super::lookups::{Lookup, LookupResult};
 use super::result::Measure;
 use crate::base::{SimDuration, SimTime};
 use crate::wire::NetbiosName;
@@ -54,18 +54,18 @@ impl Losses {
     pub fn looked_up(&mut self, lookup: &Lookup, slow_after: SimDuration) {
         let slow = lookup.ended.since(lookup.started) > slow_after;
         match lookup.answer {
-            Answer::Failed => {
+            LookupResult::Failed => {
                 let client = self.clients.entry(lookup.client).or_default();
                 client.failing.get_or_insert(lookup.started);
             }
-            Answer::Right | Answer::Stale | Answer::Wrong => {
+            LookupResult::Right | LookupResult::Stale | LookupResult::Wrong => {
                 let client = self.clients.get_mut(&lookup.client);
                 let failing = client.and_then(|client| client.failing.take());
                 if let Some(since) = failing.or(slow.then_some(lookup.started)) {
                     self.count(lookup.client, since, lookup.ended);
                 }
             }
-            Answer::Ghost | Answer::RightlyAbsent => {}
+            LookupResult::Ghost | LookupResult::RightlyAbsent => {}
         }
     }
 
@@ -131,7 +131,7 @@ mod tests {
         SimTime::ZERO + SimDuration::from_secs(secs)
     }
 
-    fn look(losses: &mut Losses, (from, to): (u64, u64), answer: Answer) {
+    fn look(losses: &mut Losses, (from, to): (u64, u64), answer: LookupResult) {
         let (started, ended) = (at(from), at(to));
         let lookup = Lookup { client: 1, site: 0, target: 7, started, ended, answer };
         losses.looked_up(&lookup, SimDuration::from_secs(1));
@@ -146,17 +146,17 @@ mod tests {
     fn a_client_without_names_counts_until_its_next_answer_and_once() {
         let mut losses = Losses::default();
         let unresolved = |l: &Losses, end| figure(l, end, "loss.unresolved_time");
-        look(&mut losses, (0, 0), Answer::Right);
+        look(&mut losses, (0, 0), LookupResult::Right);
         assert_eq!(unresolved(&losses, 5), 0.0);
-        look(&mut losses, (10, 15), Answer::Failed);
-        look(&mut losses, (12, 16), Answer::Failed);
+        look(&mut losses, (10, 15), LookupResult::Failed);
+        look(&mut losses, (12, 16), LookupResult::Failed);
         assert_eq!(unresolved(&losses, 20), 10.0, "it lasts at the end");
-        look(&mut losses, (20, 21), Answer::RightlyAbsent);
-        look(&mut losses, (30, 40), Answer::Stale);
+        look(&mut losses, (20, 21), LookupResult::RightlyAbsent);
+        look(&mut losses, (30, 40), LookupResult::Stale);
         assert_eq!(unresolved(&losses, 100), 30.0);
-        look(&mut losses, (35, 42), Answer::Right);
+        look(&mut losses, (35, 42), LookupResult::Right);
         assert_eq!(unresolved(&losses, 100), 32.0, "a slow answer, in part counted before");
-        look(&mut losses, (50, 50), Answer::Failed);
+        look(&mut losses, (50, 50), LookupResult::Failed);
         losses.client_down(1, at(60));
         assert_eq!(unresolved(&losses, 100), 42.0);
     }
@@ -187,8 +187,8 @@ mod tests {
             while now < at(20_000) {
                 now += chance.exponential(SimDuration::from_secs(300));
                 let answer = match now >= outage.0 && now < outage.1 {
-                    true => Answer::Failed,
-                    false => Answer::Right,
+                    true => LookupResult::Failed,
+                    false => LookupResult::Right,
                 };
                 let lookup =
                     Lookup { client, site: 0, target: 7, started: now, ended: now, answer };

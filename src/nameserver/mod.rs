@@ -23,7 +23,7 @@ pub mod world;
 
 use crate::base::{Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest};
 use crate::nbt::{NbtClient, NbtInput, NbtOutput};
-use crate::sim::cpu::Work;
+use crate::sim::cpu::CpuWork;
 use crate::wins::{
     Admission, BackupReason, BurstGate, Observation, RecordState, StoreOp, StreamId, WinsInput,
     WinsOutput, WinsServer,
@@ -86,7 +86,7 @@ pub struct Scratch {
 
 /// Answers that wait for one commit.
 #[derive(Debug, Default)]
-struct Held {
+struct HeldAnswers {
     answers: Vec<(SocketAddrV4, usize)>,
     bytes: Vec<u8>,
 }
@@ -95,12 +95,12 @@ struct Held {
 #[derive(Debug, Default)]
 pub struct NameHost {
     netbt: Option<NbtClient>,
-    server: Option<Box<Server>>,
+    server: Option<Box<HostedWins>>,
 }
 
 /// The WINS server and what waits beside it.
 #[derive(Debug)]
-struct Server {
+struct HostedWins {
     wins: WinsServer,
     /// Where it is reached.
     address: Ipv4Addr,
@@ -110,10 +110,10 @@ struct Server {
     /// The commit under way makes everything up to here durable.
     in_flight: Option<u64>,
     /// Answers that wait for the commit under way, and for the one after it.
-    waiting: Held,
-    gathering: Held,
+    waiting: HeldAnswers,
+    gathering: HeldAnswers,
     /// Empty, kept for its memory.
-    spare: Held,
+    spare: HeldAnswers,
     /// What the host and its server say to each other.
     inside: Vec<Inside>,
     gate: BurstGate,
@@ -137,15 +137,15 @@ impl NameHost {
 
     /// Puts a WINS server beside NetBT, with what its database held, before its start.
     pub fn install(&mut self, wins: WinsServer) {
-        self.server = Some(Box::new(Server {
+        self.server = Some(Box::new(HostedWins {
             address: wins.core().own.address(),
             wins,
             handed: 0,
             durable: 0,
             in_flight: None,
-            waiting: Held::default(),
-            gathering: Held::default(),
-            spare: Held::default(),
+            waiting: HeldAnswers::default(),
+            gathering: HeldAnswers::default(),
+            spare: HeldAnswers::default(),
             inside: Vec::new(),
             gate: BurstGate::new(),
             waits: true,
@@ -183,7 +183,7 @@ impl NameHost {
     /// Whether operations were handed over that no commit has taken.
     #[inline]
     pub fn is_dirty(&self) -> bool {
-        let dirty = |s: &Server| s.handed > s.in_flight.unwrap_or(s.durable);
+        let dirty = |s: &HostedWins| s.handed > s.in_flight.unwrap_or(s.durable);
         self.server.as_deref().is_some_and(dirty)
     }
 
@@ -194,7 +194,7 @@ impl NameHost {
 
     /// Answers that wait for a commit.
     pub fn answers_waiting(&self) -> usize {
-        let waiting = |s: &Server| s.waiting.answers.len() + s.gathering.answers.len();
+        let waiting = |s: &HostedWins| s.waiting.answers.len() + s.gathering.answers.len();
         self.server.as_deref().map_or(0, waiting)
     }
 
@@ -219,7 +219,7 @@ impl NameHost {
         waiting: u32,
         now: Now,
         fx: &mut impl Effects,
-    ) -> Option<Work> {
+    ) -> Option<CpuWork> {
         let for_netbt = || NbtInput::Datagram { from, broadcast: false, bytes };
         let Some(server) = &self.server else {
             self.tell_netbt(for_netbt(), now, fx);
@@ -243,12 +243,12 @@ impl NameHost {
                 return None;
             }
             // The fault of Q162696: the host's own NetBT obeys a release that only the server should read.
-            Addressee::Claim(Work::Release, held)
+            Addressee::Claim(CpuWork::Release, held)
                 if server.wins.core().profile.release_1d_reaches_netbt
                     && held.name.suffix() == Suffix::LOCAL_MASTER =>
             {
                 self.tell_netbt(for_netbt(), now, fx);
-                Work::Release
+                CpuWork::Release
             }
             Addressee::Claim(work, held) => {
                 if let Some(refusal) = refusal(bytes, held, server.address) {
@@ -259,7 +259,7 @@ impl NameHost {
                 work
             }
         };
-        let admitted = work != Work::Registration || self.admit(from, bytes, waiting, now, fx);
+        let admitted = work != CpuWork::Registration || self.admit(from, bytes, waiting, now, fx);
         admitted.then_some(work)
     }
 
@@ -494,7 +494,7 @@ impl NameHost {
     }
 }
 
-impl Server {
+impl HostedWins {
     /// Keeps an answer until the commit that holds everything handed over so far is durable.
     fn hold(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         let taken = self.in_flight.is_some_and(|ticket| self.handed <= ticket);

@@ -10,8 +10,8 @@
 //! Only the first question is looked at, in its usual place, and nothing is decoded for the thousands of
 //! requests about other names.
 
-use crate::nbt::{NameKind, NameState, NbtClient, OwnedName};
-use crate::sim::cpu::Work;
+use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
+use crate::sim::cpu::CpuWork;
 use crate::wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NBSTAT, compose, peek,
     peek_is_of_member, peek_name,
@@ -27,19 +27,19 @@ const CLAIM_LEN: usize = 68;
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Addressee {
     /// The name server.
-    Server(Work),
+    Server(CpuWork),
     /// The host's own NetBT: node status.
     Host,
     /// Whoever has asked.
     Answer,
     /// A claim to, or a release of, a name the host holds.
-    Claim(Work, OwnedName),
+    Claim(CpuWork, OwnedName),
 }
 
 impl Addressee {
     /// Whose business a datagram is on a host with this NetBT.
     pub(super) fn of(bytes: &[u8], host: Option<&NbtClient>) -> Addressee {
-        let Some((_, flags)) = peek(bytes) else { return Addressee::Server(Work::Query) };
+        let Some((_, flags)) = peek(bytes) else { return Addressee::Server(CpuWork::Query) };
         let work = match flags.opcode() {
             _ if flags.is_response() => return Addressee::Answer,
             Opcode::Query
@@ -48,13 +48,13 @@ impl Addressee {
                 return Addressee::Host;
             }
             Opcode::Query | Opcode::Wack | Opcode::Unknown(_) => {
-                return Addressee::Server(Work::Query);
+                return Addressee::Server(CpuWork::Query);
             }
-            Opcode::Release => Work::Release,
+            Opcode::Release => CpuWork::Release,
             Opcode::Registration
             | Opcode::MultihomedRegistration
             | Opcode::Refresh
-            | Opcode::RefreshAlternate => Work::Registration,
+            | Opcode::RefreshAlternate => CpuWork::Registration,
         };
         let name = bytes.get(..TYPE_AT).and_then(peek_name);
         let held = host.and_then(|host| host.owned_names().find(|own| Some(own.name) == name));
@@ -66,7 +66,7 @@ impl Addressee {
 /// The refusal of a claim to a name the host holds; `None` when it may go to the server: another member of a
 /// group, or the host's own address.
 pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Vec<u8>> {
-    let is_group = held.kind == NameKind::Group;
+    let is_group = held.kind == NameUse::Group;
     // Every host of the domain sends these: only the server decodes them.
     if is_group && bytes.len() == CLAIM_LEN && peek_is_of_member(bytes) {
         return None;

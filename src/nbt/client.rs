@@ -2,11 +2,11 @@
 
 use super::cache::Cache;
 use super::identity::{Identity, StartupName};
-use super::name_table::{AfterRelease, LocalName, Phase};
+use super::name_table::{AfterRelease, LocalName, NamePhase};
 use super::resolve::Query;
 use super::servers::{ServerChoice, at_least, patience};
 use super::types::{
-    Answered, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
+    Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
 use crate::base::{Machine, Now, Outbox, SimTime};
 use crate::wire::name_service::{NamePacket, NodeType, PORT};
@@ -36,7 +36,7 @@ pub struct NbtClient {
     next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
-    life: Life,
+    life: NbtLife,
     /// Some server has granted a time to live since the start.
     pub(super) granted: bool,
     /// The Server service has stopped once, and its name is not registered again (Q139932).
@@ -46,7 +46,7 @@ pub struct NbtClient {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Life {
+enum NbtLife {
     Off,
     Running,
     Stopping,
@@ -54,7 +54,7 @@ enum Life {
 }
 
 /// What is due next.
-enum Due {
+enum NbtDue {
     Name(usize),
     Query(usize),
     Probe,
@@ -104,7 +104,7 @@ impl NbtClient {
             next_due: SimTime::MAX,
             address,
             next_id: first_id,
-            life: Life::Off,
+            life: NbtLife::Off,
             granted: false,
             server_name_lost: false,
             adapter_unknown: false,
@@ -168,11 +168,11 @@ impl NbtClient {
     }
 
     pub(super) fn is_up(&self) -> bool {
-        matches!(self.life, Life::Running | Life::Stopping)
+        matches!(self.life, NbtLife::Running | NbtLife::Stopping)
     }
 
     pub(super) fn is_running(&self) -> bool {
-        self.life == Life::Running
+        self.life == NbtLife::Running
     }
 
     /// The servers the version uses at all.
@@ -274,10 +274,10 @@ impl NbtClient {
     }
 
     fn boot(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.life != Life::Off {
+        if self.life != NbtLife::Off {
             return;
         }
-        self.life = Life::Running;
+        self.life = NbtLife::Running;
         for held in &mut self.names {
             held.timer = now + self.config.profile.service_spacing * u64::from(held.service);
             let (name, kind) = (held.name, held.kind);
@@ -287,13 +287,13 @@ impl NbtClient {
 
     fn shut_down(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if !self.is_running() {
-            if self.life == Life::Off {
-                self.life = Life::Stopping;
+            if self.life == NbtLife::Off {
+                self.life = NbtLife::Stopping;
                 self.names.clear();
             }
             return;
         }
-        self.life = Life::Stopping;
+        self.life = NbtLife::Stopping;
         self.choice.probe_at = SimTime::MAX;
         for query in std::mem::take(&mut self.queries) {
             out.push(query.answer(Resolution::NotFound, Answered::Nobody));
@@ -322,7 +322,7 @@ impl NbtClient {
     }
 
     fn add_name(&mut self, startup: StartupName, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if matches!(self.life, Life::Stopping | Life::Stopped) {
+        if matches!(self.life, NbtLife::Stopping | NbtLife::Stopped) {
             return;
         }
         if self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
@@ -394,7 +394,7 @@ impl NbtClient {
             if self.names[index].is_leaving() {
                 self.restart_release(index, now, out);
             } else if self.names[index].state != NameState::Conflict {
-                let waits_for_its_service = self.names[index].phase == Phase::Idle
+                let waits_for_its_service = self.names[index].phase == NamePhase::Idle
                     && self.names[index].state == NameState::Registering
                     && self.names[index].timer != SimTime::MAX;
                 if !waits_for_its_service {
@@ -434,19 +434,19 @@ impl NbtClient {
     }
 
     /// The earliest thing to do. Of several at one time: names in their order, queries, the probe.
-    fn first_due(&self) -> Option<(SimTime, Due)> {
+    fn first_due(&self) -> Option<(SimTime, NbtDue)> {
         if !self.is_up() {
             return None;
         }
-        let mut first = (self.choice.probe_at, Due::Probe);
+        let mut first = (self.choice.probe_at, NbtDue::Probe);
         for (index, query) in self.queries.iter().enumerate().rev() {
             if query.timer <= first.0 {
-                first = (query.timer, Due::Query(index));
+                first = (query.timer, NbtDue::Query(index));
             }
         }
         for (index, held) in self.names.iter().enumerate().rev() {
             if held.timer <= first.0 {
-                first = (held.timer, Due::Name(index));
+                first = (held.timer, NbtDue::Name(index));
             }
         }
         (first.0 != SimTime::MAX).then_some(first)
@@ -461,13 +461,13 @@ impl NbtClient {
                 break;
             }
             match due {
-                Due::Name(index) => self.name_due(index, now, out),
-                Due::Query(index) => self.query_due(index, now, out),
-                Due::Probe => self.probe_due(now, out),
+                NbtDue::Name(index) => self.name_due(index, now, out),
+                NbtDue::Query(index) => self.query_due(index, now, out),
+                NbtDue::Probe => self.probe_due(now, out),
             }
         }
-        if self.life == Life::Stopping && self.names.is_empty() {
-            self.life = Life::Stopped;
+        if self.life == NbtLife::Stopping && self.names.is_empty() {
+            self.life = NbtLife::Stopped;
             out.push(NbtOutput::Stopped);
         }
     }
@@ -477,11 +477,11 @@ impl NbtClient {
         let held = &self.names[index];
         let (tries, _) = patience(&self.config.profile, !held.asks_server());
         match held.phase {
-            Phase::Idle => self.begin_due(index, now, out),
+            NamePhase::Idle => self.begin_due(index, now, out),
             _ if held.tries < tries => self.send_request(index, now, out),
-            Phase::ClaimBroadcast => self.claimed_by_broadcast(index, now, out),
-            Phase::ReleaseBroadcast => self.released(index, now, out),
-            Phase::Claim | Phase::Refresh | Phase::Probe | Phase::Release => {
+            NamePhase::ClaimBroadcast => self.claimed_by_broadcast(index, now, out),
+            NamePhase::ReleaseBroadcast => self.released(index, now, out),
+            NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release => {
                 self.server_failed(index, now, out)
             }
         }
@@ -509,7 +509,7 @@ impl NbtClient {
         let wait = self.config.profile.retry_wait(self.granted);
         let asks = self.will_ask();
         let held = &mut self.names[index];
-        held.phase = Phase::Idle;
+        held.phase = NamePhase::Idle;
         held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
     }
 }
@@ -536,7 +536,7 @@ impl Machine for NbtClient {
             NbtInput::RemoveName { name } => self.remove_name(&name, now, out),
             NbtInput::LogOn { user } => {
                 let name = user.with_suffix(Suffix::MESSENGER);
-                let kind = NameKind::Unique;
+                let kind = NameUse::Unique;
                 self.add_name(StartupName { name, kind, service: 0, user: true }, now, out);
             }
             NbtInput::LogOff => self.release_where(now, out, |held| held.of_user),

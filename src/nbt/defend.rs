@@ -10,7 +10,7 @@
 //! | registered, begins with `*` | silence | yes | yes |
 
 use super::client::NbtClient;
-use super::name_table::{LocalName, Phase};
+use super::name_table::{LocalName, NamePhase};
 use super::types::{NameState, NbtOutput};
 use crate::base::Outbox;
 use crate::wire::NetbiosName;
@@ -162,7 +162,7 @@ impl NbtClient {
                 .with_deregistering(held.is_leaving()),
         };
         let shown = |held: &&LocalName| {
-            held.state != NameState::Registering || held.phase == Phase::Release
+            held.state != NameState::Registering || held.phase == NamePhase::Release
         };
         let names: Vec<NodeStatusName> = self.names.iter().filter(shown).map(status).collect();
         let scope = &self.config.scope;

@@ -1,6 +1,6 @@
 //! Who a host is on the net, and the names it therefore claims at start-up.
 
-use super::NameKind;
+use super::NameUse;
 use crate::wire::{NameError, NetbiosName, Suffix};
 
 /// What a host is in its domain or workgroup.
@@ -25,7 +25,7 @@ pub struct StartupName {
     /// The name.
     pub name: NetbiosName,
     /// Unique or group.
-    pub kind: NameKind,
+    pub kind: NameUse,
     /// Which service, counted from 0 in order of their starts, claims it.
     pub service: u8,
     /// Whether it belongs to the user and leaves at log-off.
@@ -47,7 +47,7 @@ pub struct Identity {
     /// `\x01\x02__MSBROWSE__\x02` 01.
     pub local_master: bool,
     /// Names of further services, each started as a service of its own.
-    pub extra: Vec<(NetbiosName, NameKind)>,
+    pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
 /// The group of all local master browsers (Q188305).
@@ -72,10 +72,10 @@ impl Identity {
     /// The names claimed at start-up, in order of the services' starts (Q139608, Q137423): workstation,
     /// messenger, server, browser, Netlogon, local master, further services, the user.
     pub fn startup_names(&self) -> Vec<StartupName> {
-        use NameKind::{Group, Unique};
+        use NameUse::{Group, Unique};
         let mut names = Vec::with_capacity(8 + self.extra.len());
         let mut service = 0;
-        let mut start = |list: &[(NetbiosName, NameKind)], user: bool| {
+        let mut start = |list: &[(NetbiosName, NameUse)], user: bool| {
             names.extend(list.iter().map(|&(name, kind)| StartupName {
                 name,
                 kind,

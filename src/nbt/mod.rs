@@ -33,7 +33,7 @@ pub use identity::{Identity, MSBROWSE, Role, StartupName};
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::{ADDRESSES_MAX, QUERIES_MAX};
 pub use types::{
-    Answered, NameKind, NameState, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
+    Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! The table of local names: what each is, how it stands, and what is being done about it.
 
 use super::identity::StartupName;
-use super::types::{NameKind, NameState, Registrar};
+use super::types::{NameState, NameUse, Registrar};
 use crate::base::SimTime;
 use crate::wire::NetbiosName;
 
 /// What is being done about a name. Every phase but `Idle` has a request outstanding.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Phase {
+pub(super) enum NamePhase {
     /// Nothing; the timer says when the next thing begins.
     Idle,
     /// A registration request is at a server.
@@ -37,9 +37,9 @@ pub(super) enum AfterRelease {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct LocalName {
     pub name: NetbiosName,
-    pub kind: NameKind,
+    pub kind: NameUse,
     pub state: NameState,
-    pub phase: Phase,
+    pub phase: NamePhase,
     pub after_release: AfterRelease,
     /// When the phase's wait ends; in `Idle`, when the next claim or refresh begins.
     pub timer: SimTime,
@@ -79,7 +79,7 @@ impl LocalName {
             name: startup.name,
             kind: startup.kind,
             state: NameState::Registering,
-            phase: Phase::Idle,
+            phase: NamePhase::Idle,
             after_release: AfterRelease::Remove,
             timer: SimTime::MAX,
             granted_at: SimTime::ZERO,
@@ -104,7 +104,7 @@ impl LocalName {
 
     /// Whether the name is being released.
     pub fn is_leaving(&self) -> bool {
-        matches!(self.phase, Phase::Release | Phase::ReleaseBroadcast)
+        matches!(self.phase, NamePhase::Release | NamePhase::ReleaseBroadcast)
     }
 
     /// Whether a server has granted the name.
@@ -119,11 +119,14 @@ impl LocalName {
 
     /// Whether the outstanding request is at a server.
     pub fn asks_server(&self) -> bool {
-        matches!(self.phase, Phase::Claim | Phase::Refresh | Phase::Probe | Phase::Release)
+        matches!(
+            self.phase,
+            NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release
+        )
     }
 
     /// Whether it is a group.
     pub fn is_group(&self) -> bool {
-        self.kind == NameKind::Group
+        self.kind == NameUse::Group
     }
 }

@@ -4,7 +4,7 @@
 //! request. Everything else is forgotten.
 
 use super::client::NbtClient;
-use super::name_table::Phase;
+use super::name_table::NamePhase;
 use super::resolve::QueryPhase;
 use super::types::NbtOutput;
 use crate::base::{Outbox, SimTime};
@@ -92,7 +92,7 @@ impl NbtClient {
     ) -> bool {
         let Some(index) = self.outstanding_name(packet.id, name, from) else { return false };
         let rcode = packet.flags.rcode();
-        let releases = self.names[index].phase == Phase::Release;
+        let releases = self.names[index].phase == NamePhase::Release;
         if releases != (packet.flags.opcode() == Opcode::Release) {
             return false;
         }
@@ -101,7 +101,7 @@ impl NbtClient {
             self.release_answered(index, accepted, now, out);
         } else if !accepted {
             self.was_refused(index, rcode, from, now, out);
-        } else if self.names[index].phase == Phase::ClaimBroadcast {
+        } else if self.names[index].phase == NamePhase::ClaimBroadcast {
             return false; // nobody on the subnet grants names
         } else {
             let ttl = packet.answer.as_ref().map_or(0, |record| record.ttl);
@@ -117,7 +117,7 @@ impl NbtClient {
         let may_answer = if held.asks_server() {
             self.server_list()[usize::from(held.server)] == from
         } else {
-            held.phase == Phase::ClaimBroadcast
+            held.phase == NamePhase::ClaimBroadcast
         };
         (held.id == id && may_answer).then_some(index)
     }

@@ -5,7 +5,7 @@
 //! live or within the sweep, so an idle client wakes once a round.
 
 use super::client::NbtClient;
-use super::name_table::{LocalName, Phase, TTL_FOREVER};
+use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
 use super::servers::at_least;
 use super::types::{NameState, NbtOutput};
@@ -23,7 +23,7 @@ impl NbtClient {
     pub(super) fn set_refresh_timers(&mut self) {
         let wait = self.refresh_wait();
         for held in &mut self.names {
-            let waits = held.phase == Phase::Idle && held.is_at_server();
+            let waits = held.phase == NamePhase::Idle && held.is_at_server();
             if waits && !held.failed && !held.claim_again {
                 held.timer = wait.map_or(SimTime::MAX, |wait| held.granted_at + at_least(wait));
             }
@@ -54,7 +54,7 @@ impl NbtClient {
 
     /// Puts one name back to waiting for its refresh.
     pub(super) fn set_refresh_timer(&mut self, index: usize) {
-        self.names[index].phase = Phase::Idle;
+        self.names[index].phase = NamePhase::Idle;
         self.names[index].address = 0;
         self.set_refresh_timers();
     }
@@ -73,7 +73,7 @@ impl NbtClient {
         }
         for index in 0..self.names.len() {
             let held = &self.names[index];
-            let waits = held.phase == Phase::Idle && held.is_at_server() && !held.claim_again;
+            let waits = held.phase == NamePhase::Idle && held.is_at_server() && !held.claim_again;
             if !waits || held.timer > until {
                 continue;
             }
@@ -83,7 +83,7 @@ impl NbtClient {
             } else if can_ask {
                 let server = servers[usize::from(held.failed)];
                 self.names[index].address = 0;
-                self.ask_server(index, Phase::Refresh, server, now, out);
+                self.ask_server(index, NamePhase::Refresh, server, now, out);
             } else {
                 self.refresh_failed(index, now, out);
             }
@@ -111,7 +111,7 @@ impl NbtClient {
         let reclaims = profile.reclaims_after_ttl;
         let asks = self.will_ask();
         let held = &mut self.names[index];
-        held.phase = Phase::Idle;
+        held.phase = NamePhase::Idle;
         held.address = 0;
         held.failed = true;
         held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
@@ -136,11 +136,11 @@ impl NbtClient {
         }
         let idle = |index: &usize| {
             let held = &self.names[*index];
-            held.phase == Phase::Idle && held.is_at_server()
+            held.phase == NamePhase::Idle && held.is_at_server()
         };
         if let Some(index) = (0..self.names.len()).find(idle) {
             self.names[index].address = 0;
-            self.ask_server(index, Phase::Probe, 0, now, out);
+            self.ask_server(index, NamePhase::Probe, 0, now, out);
         }
     }
 }

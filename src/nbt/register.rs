@@ -4,9 +4,9 @@
 //! that nobody refuses by broadcast is held, and goes to the servers again later.
 
 use super::client::NbtClient;
-use super::name_table::{Phase, TTL_FOREVER};
+use super::name_table::{NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
-use super::servers::{Standing, patience};
+use super::servers::{ServerStanding, patience};
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::name_service::compose::{self, Claim};
@@ -23,7 +23,7 @@ impl NbtClient {
     /// Makes a claim the next thing for this name, at once.
     pub(super) fn plan_claim(&mut self, index: usize, now: SimTime) {
         let held = &mut self.names[index];
-        held.phase = Phase::Idle;
+        held.phase = NamePhase::Idle;
         held.timer = now;
         held.claim_again = true;
         held.failed = false;
@@ -38,9 +38,9 @@ impl NbtClient {
         held.address = 0;
         match (held.is_by_broadcast(), self.node_type()) {
             (_, NodeType::B) | (false, NodeType::M) => {
-                self.begin_broadcast(index, Phase::ClaimBroadcast, now, out)
+                self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out)
             }
-            _ if can_ask => self.ask_server(index, Phase::Claim, self.choice.current, now, out),
+            _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
             (_, NodeType::H) => self.claim_unheard(index, now, out),
             (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
         }
@@ -51,7 +51,7 @@ impl NbtClient {
         let until = now + self.config.profile.retry_wait(self.granted) / 2;
         for index in 0..self.names.len() {
             let held = &self.names[index];
-            if held.is_by_broadcast() && held.phase == Phase::Idle && held.timer <= until {
+            if held.is_by_broadcast() && held.phase == NamePhase::Idle && held.timer <= until {
                 self.begin_claim(index, now, out);
             }
         }
@@ -62,7 +62,7 @@ impl NbtClient {
         if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
         } else {
-            self.begin_broadcast(index, Phase::ClaimBroadcast, now, out);
+            self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out);
         }
     }
 
@@ -70,7 +70,7 @@ impl NbtClient {
     pub(super) fn ask_server(
         &mut self,
         index: usize,
-        phase: Phase,
+        phase: NamePhase,
         server: u8,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
@@ -105,12 +105,14 @@ impl NbtClient {
         let held = &self.names[index];
         let multihomed = !held.is_group() && !self.more_addresses.is_empty();
         let write = match held.phase {
-            Phase::Release | Phase::ReleaseBroadcast => release,
-            Phase::Refresh | Phase::Probe if profile.refresh_opcode_9 => compose::refresh_alternate,
-            Phase::Refresh | Phase::Probe => compose::refresh,
+            NamePhase::Release | NamePhase::ReleaseBroadcast => release,
+            NamePhase::Refresh | NamePhase::Probe if profile.refresh_opcode_9 => {
+                compose::refresh_alternate
+            }
+            NamePhase::Refresh | NamePhase::Probe => compose::refresh,
             // MS-NBTE 3.1.4.1: unique names of a multihomed host, one address a packet.
-            Phase::Claim if multihomed => compose::multihomed_registration,
-            Phase::Claim | Phase::ClaimBroadcast | Phase::Idle => compose::registration,
+            NamePhase::Claim if multihomed => compose::multihomed_registration,
+            NamePhase::Claim | NamePhase::ClaimBroadcast | NamePhase::Idle => compose::registration,
         };
         if held.asks_server() {
             let claim = self.claim_of(index, self.address_at(held.address.into()), false);
@@ -124,7 +126,7 @@ impl NbtClient {
     pub(super) fn begin_broadcast(
         &mut self,
         index: usize,
-        phase: Phase,
+        phase: NamePhase,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
@@ -158,9 +160,9 @@ impl NbtClient {
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {
-            Phase::Probe => self.set_refresh_timer(index),
-            Phase::Release => self.release_answered(index, false, now, out),
-            Phase::Refresh if one_server_only => self.refresh_failed(index, now, out),
+            NamePhase::Probe => self.set_refresh_timer(index),
+            NamePhase::Release => self.release_answered(index, false, now, out),
+            NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
             _ if held.turns + 1 < count => {
                 held.turns += 1;
                 let next = (held.server + 1) % count;
@@ -172,7 +174,7 @@ impl NbtClient {
 
     fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.choice.all_silent(now, self.config.profile.wins_down);
-        if self.names[index].phase == Phase::Refresh {
+        if self.names[index].phase == NamePhase::Refresh {
             self.refresh_failed(index, now, out);
             return;
         }
@@ -200,7 +202,7 @@ impl NbtClient {
         self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
         self.set_refresh_timers();
         if self.node_type() == NodeType::M && self.can_ask(now) {
-            self.ask_server(index, Phase::Claim, self.choice.current, now, out);
+            self.ask_server(index, NamePhase::Claim, self.choice.current, now, out);
         } else {
             self.retry_later(index, now);
         }
@@ -229,7 +231,7 @@ impl NbtClient {
             self.turn_to(index, server, now, out);
             return;
         }
-        held.phase = Phase::Idle;
+        held.phase = NamePhase::Idle;
         held.address = 0;
         held.failed = false;
         held.claim_again = false;
@@ -244,7 +246,7 @@ impl NbtClient {
     /// A server that answered a registration or refresh becomes the server in use (Q247559).
     fn answered_registration(
         &mut self,
-        phase: Phase,
+        phase: NamePhase,
         server: u8,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
@@ -252,18 +254,18 @@ impl NbtClient {
         let rule = self.config.profile.return_rule;
         if server == self.choice.current {
             self.choice.down_until = SimTime::ZERO;
-            if phase == Phase::Refresh && self.choice.standing == Standing::Hold {
+            if phase == NamePhase::Refresh && self.choice.standing == ServerStanding::Hold {
                 // The primary was asked first and stayed silent: another hour of probes.
                 self.choice.begin_grace(rule, now);
             }
             return;
         }
-        let back = server == 0 && self.choice.standing != Standing::Primary;
+        let back = server == 0 && self.choice.standing != ServerStanding::Primary;
         self.use_server(server, now, out);
         if back && self.config.profile.refreshes_all_on_return {
             let primary = NameState::Registered { by: Registrar::Wins(self.server_list()[0]) };
             for held in &mut self.names {
-                if held.phase == Phase::Idle && held.is_at_server() && held.state != primary {
+                if held.phase == NamePhase::Idle && held.is_at_server() && held.state != primary {
                     held.timer = now;
                     held.failed = true; // keeps the timer until the refresh
                 }
@@ -281,12 +283,12 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let phase = self.names[index].phase;
-        let from_server = phase != Phase::ClaimBroadcast;
+        let from_server = phase != NamePhase::ClaimBroadcast;
         match rcode {
             Rcode::ServerFailure | Rcode::FormatError | Rcode::Unsupported if from_server => {
                 self.server_failed(index, now, out);
             }
-            Rcode::NameError if matches!(phase, Phase::Refresh | Phase::Probe) => {
+            Rcode::NameError if matches!(phase, NamePhase::Refresh | NamePhase::Probe) => {
                 self.plan_claim(index, now);
             }
             _ => {
@@ -307,7 +309,7 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let held = &mut self.names[index];
-        held.phase = Phase::Idle;
+        held.phase = NamePhase::Idle;
         held.timer = SimTime::MAX;
         held.ttl = TTL_FOREVER;
         let name = held.name;

@@ -3,7 +3,7 @@
 //! Silence counts as success. H nodes turn to the subnet only when the server refused or kept silent.
 
 use super::client::NbtClient;
-use super::name_table::{AfterRelease, Phase};
+use super::name_table::{AfterRelease, NamePhase};
 use super::register::release;
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimTime};
@@ -26,7 +26,8 @@ impl NbtClient {
         held.claim_again = false;
         held.failed = false;
         held.address = 0;
-        let known = held.is_held() || matches!(held.phase, Phase::Claim | Phase::ClaimBroadcast);
+        let known =
+            held.is_held() || matches!(held.phase, NamePhase::Claim | NamePhase::ClaimBroadcast);
         if known && held.state != NameState::Conflict {
             self.restart_release(index, now, out);
         } else {
@@ -49,16 +50,16 @@ impl NbtClient {
         };
         match self.node_type() {
             NodeType::P | NodeType::H if can_ask => {
-                self.ask_server(index, Phase::Release, server, now, out);
+                self.ask_server(index, NamePhase::Release, server, now, out);
             }
             NodeType::P => self.released(index, now, out),
             NodeType::M if can_ask => {
                 // Both ways: one demand on the subnet, then the request at the server.
                 self.broadcast(out, |from, to| release(&self.claim_of(index, from, true), to));
-                self.ask_server(index, Phase::Release, server, now, out);
+                self.ask_server(index, NamePhase::Release, server, now, out);
             }
             NodeType::B | NodeType::M | NodeType::H => {
-                self.begin_broadcast(index, Phase::ReleaseBroadcast, now, out);
+                self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
             }
         }
     }
@@ -84,7 +85,7 @@ impl NbtClient {
             && held.after_release == AfterRelease::Remove
             && self.node_type() == NodeType::H
         {
-            self.begin_broadcast(index, Phase::ReleaseBroadcast, now, out);
+            self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
         } else {
             self.released(index, now, out);
         }

@@ -3,12 +3,12 @@
 
 use super::cache::CacheEntry;
 use super::client::NbtClient;
-use super::servers::{Standing, patience};
+use super::servers::{ServerStanding, patience};
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
 use crate::wire::NetbiosName;
 use crate::wire::name_service::compose;
-use crate::wire::name_service::{NodeType, Record};
+use crate::wire::name_service::{NodeType, ResourceRecord};
 use std::net::Ipv4Addr;
 
 /// Look-ups outstanding at most. Chosen: programs of one host wait for far fewer at a time.
@@ -259,7 +259,7 @@ impl NbtClient {
     pub(super) fn query_positive(
         &mut self,
         index: usize,
-        record: &Record<'_>,
+        record: &ResourceRecord<'_>,
         from: Ipv4Addr,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
@@ -310,7 +310,10 @@ impl NbtClient {
         query.heard = true;
         let (failed, server) = (std::mem::take(&mut query.current_failed), query.server);
         self.choice.down_until = SimTime::ZERO;
-        if failed && server != self.choice.current && self.choice.standing == Standing::Primary {
+        if failed
+            && server != self.choice.current
+            && self.choice.standing == ServerStanding::Primary
+        {
             self.use_server(server, now, out);
         }
     }

@@ -9,7 +9,7 @@ use crate::base::{SimDuration, SimTime};
 
 /// Where the client stands with its servers.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
+pub(super) enum ServerStanding {
     /// The configured primary is in use, or there is nothing to go back to.
     Primary,
     /// Another server is in use; the primary is probed this many times more.
@@ -24,7 +24,7 @@ pub(super) struct ServerChoice {
     /// The server in use.
     pub current: u8,
     /// The way back.
-    pub standing: Standing,
+    pub standing: ServerStanding,
     /// No server is ever asked again (Q155501).
     pub given_up: bool,
     /// Refresh attempts since the last answer, for [`ReturnRule::Cycle`].
@@ -40,7 +40,7 @@ impl ServerChoice {
     pub fn new() -> ServerChoice {
         ServerChoice {
             current: 0,
-            standing: Standing::Primary,
+            standing: ServerStanding::Primary,
             given_up: false,
             attempts: 0,
             probe_at: SimTime::MAX,
@@ -68,12 +68,12 @@ impl ServerChoice {
     pub fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
         match rule {
             ReturnRule::Probe { interval, tries } if tries > 0 => {
-                self.standing = Standing::Grace(tries);
+                self.standing = ServerStanding::Grace(tries);
                 self.probe_at = now + at_least(interval);
             }
             ReturnRule::Probe { .. } => self.hold(),
             ReturnRule::Never | ReturnRule::Cycle { .. } => {
-                self.standing = Standing::Primary;
+                self.standing = ServerStanding::Primary;
                 self.probe_at = SimTime::MAX;
             }
         }
@@ -82,8 +82,8 @@ impl ServerChoice {
     /// A probe is being sent: reckons it off and sets the next one. The last one is followed by waiting.
     pub fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
         match (self.standing, rule) {
-            (Standing::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
-                self.standing = Standing::Grace(left - 1);
+            (ServerStanding::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
+                self.standing = ServerStanding::Grace(left - 1);
                 self.probe_at = now + at_least(interval);
             }
             _ => self.hold(),
@@ -96,13 +96,13 @@ impl ServerChoice {
             ReturnRule::Cycle { tries, .. } => {
                 (self.attempts / tries.max(1)).checked_rem(count).unwrap_or(0)
             }
-            _ if self.standing == Standing::Hold => 0,
+            _ if self.standing == ServerStanding::Hold => 0,
             _ => self.current,
         }
     }
 
     fn hold(&mut self) {
-        self.standing = Standing::Hold;
+        self.standing = ServerStanding::Hold;
         self.probe_at = SimTime::MAX;
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Whether a name belongs to one host or to many.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum NameKind {
+pub enum NameUse {
     /// One holder.
     Unique,
     /// Any number of members.
@@ -62,7 +62,7 @@ pub enum NbtInput<'a> {
         /// The name.
         name: NetbiosName,
         /// Unique or group.
-        kind: NameKind,
+        kind: NameUse,
     },
     /// A service gives a name up; the last of its users releases it.
     RemoveName {
@@ -193,7 +193,7 @@ pub enum NbtOutput {
         /// The name.
         name: NetbiosName,
         /// Unique or group.
-        kind: NameKind,
+        kind: NameUse,
         /// The state from now on.
         state: NameState,
     },
@@ -224,7 +224,7 @@ pub struct OwnedName {
     /// The name.
     pub name: NetbiosName,
     /// Unique or group.
-    pub kind: NameKind,
+    pub kind: NameUse,
     /// Its state.
     pub state: NameState,
 }

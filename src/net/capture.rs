@@ -8,7 +8,7 @@ use crate::base::SimTime;
 
 /// Where a frame was seen.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Place {
+pub enum FramePlace {
     /// On a subnet.
     Subnet(SubnetId),
     /// On a link, from its first end to its second (`forward`) or back.
@@ -26,7 +26,7 @@ pub struct Frame<'a> {
     /// When.
     pub time: SimTime,
     /// Where.
-    pub place: Place,
+    pub place: FramePlace,
     /// IPv4 and transport header.
     pub header: PacketHeader,
     /// The bytes above UDP or TCP.

@@ -4,7 +4,7 @@
 //! does it arrive. With a fixed delay, no bandwidth limit and no odds, all of that is one comparison and
 //! the arrival goes through a channel.
 
-use super::capture::Place;
+use super::capture::FramePlace;
 use super::counters::{DropCause, MediumCounters};
 use super::topology::MediumConfig;
 use crate::base::{ChannelId, SimDuration, SimTime, Stream, Streams};
@@ -22,7 +22,7 @@ pub(super) struct Medium {
     pub(super) channel: Option<ChannelId>,
     pub(super) counters: MediumCounters,
     pub(super) config: MediumConfig,
-    pub(super) place: Place,
+    pub(super) place: FramePlace,
     /// When the last packet handed to it has left the queue.
     busy_until: SimTime,
     /// When the last packet of a jittery medium arrives: the next does not arrive before.
@@ -42,7 +42,7 @@ struct MediumChance {
 
 /// What becomes of one packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Verdict {
+pub(super) struct PacketFate {
     /// Why it is dropped.
     pub(super) dropped: Option<DropCause>,
     /// Held back this much longer.
@@ -51,9 +51,9 @@ pub(super) struct Verdict {
     pub(super) duplicate: bool,
 }
 
-impl Verdict {
-    pub(super) const PASS: Verdict =
-        Verdict { dropped: None, extra: SimDuration::ZERO, duplicate: false };
+impl PacketFate {
+    pub(super) const PASS: PacketFate =
+        PacketFate { dropped: None, extra: SimDuration::ZERO, duplicate: false };
 }
 
 /// When a packet arrives.
@@ -69,7 +69,12 @@ pub(super) enum Arrival {
 
 impl Medium {
     /// A medium that draws from the streams below `path` (`link/wan/forward`).
-    pub(super) fn new(config: MediumConfig, place: Place, streams: Streams, path: &str) -> Medium {
+    pub(super) fn new(
+        config: MediumConfig,
+        place: FramePlace,
+        streams: Streams,
+        path: &str,
+    ) -> Medium {
         let is_fixed = config.delay.0 == config.delay.1 && config.jitter.is_zero();
         let odds = [config.loss, config.duplicate, config.reorder];
         let quiet = odds.iter().all(|o| o.is_never());
@@ -115,9 +120,9 @@ impl Medium {
     }
 
     /// What the medium's own odds say about one packet.
-    pub(super) fn judge(&mut self) -> Verdict {
-        let Some(chance) = &mut self.chance else { return Verdict::PASS };
-        let mut verdict = Verdict::PASS;
+    pub(super) fn judge(&mut self) -> PacketFate {
+        let Some(chance) = &mut self.chance else { return PacketFate::PASS };
+        let mut verdict = PacketFate::PASS;
         if chance.loss.chance(self.config.loss) {
             verdict.dropped = Some(DropCause::Loss);
             return verdict;

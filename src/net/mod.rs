@@ -26,14 +26,14 @@ mod stream;
 mod topology;
 
 pub use address::Prefix;
-pub use capture::{Capture, Frame, Place};
+pub use capture::{Capture, Frame, FramePlace};
 pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
-pub use rules::{Impairment, Members, Rule, RuleCounters, RuleEffect, RuleId, RuleScope};
+pub use rules::{Impairment, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers};
 pub use stream::{
-    StreamError, StreamEvent, StreamId, StreamOutput, TcpConfig, TcpSegment, TcpStack, refuse,
+    StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId, refuse,
 };
 pub use topology::{
     InterfaceId, LinkId, MediumConfig, RouterConfig, RouterId, SubnetId, TopologyError,

@@ -1,13 +1,13 @@
 //! The network as the world uses it: build, start, send, be handed events, get deliveries.
 
 use super::address::{Prefix, PrefixTable};
-use super::capture::{Capture, Frame, Place};
+use super::capture::{Capture, Frame, FramePlace};
 use super::counters::{DropCause, MediumCounters};
-use super::medium::{Arrival, Medium, Verdict};
+use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
 use super::packet::{Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets};
 use super::routes::{Hop, Routes};
-use super::rules::{Judged, Rule, RuleCounters, RuleId, Rules};
+use super::rules::{Rule, RuleCounters, RuleId, RuledPacket, Rules};
 use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
@@ -84,7 +84,7 @@ impl Network {
     /// An empty network that draws from these streams.
     pub fn new(streams: Streams) -> Network {
         // Nobody looks at the loopback's place: captures see subnets and links only.
-        let nowhere = Place::Subnet(SubnetId(u32::MAX));
+        let nowhere = FramePlace::Subnet(SubnetId(u32::MAX));
         let still = MediumConfig::fixed(SimDuration::ZERO);
         Network {
             streams,
@@ -119,7 +119,7 @@ impl Network {
             return Err(TopologyError::Overlap(prefix, other.prefix));
         }
         let id = SubnetId(self.subnets.len() as u32);
-        let medium = self.add_medium(config, Place::Subnet(id), &format!("subnet/{name}"));
+        let medium = self.add_medium(config, FramePlace::Subnet(id), &format!("subnet/{name}"));
         self.prefixes.insert(prefix, id);
         self.subnets.push(Subnet {
             prefix,
@@ -186,7 +186,7 @@ impl Network {
         let id = LinkId(self.links.len() as u32);
         let media = [(true, "forward"), (false, "back")].map(|(forward, way)| {
             let path = format!("link/{name}/{way}");
-            self.add_medium(config, Place::Link { link: id, forward }, &path)
+            self.add_medium(config, FramePlace::Link { link: id, forward }, &path)
         });
         self.links.push(Link { ends: [from, to], media, name: name.to_owned() });
         self.routers[from.0 as usize].links.push(id);
@@ -264,7 +264,7 @@ impl Network {
         self.reroute();
     }
 
-    fn add_medium(&mut self, config: MediumConfig, place: Place, path: &str) -> u32 {
+    fn add_medium(&mut self, config: MediumConfig, place: FramePlace, path: &str) -> u32 {
         self.media.push(Medium::new(config, place, self.streams, path));
         self.media.len() as u32 - 1
     }
@@ -409,7 +409,9 @@ impl Network {
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        !self.rules.parts(&Judged::between(self.interfaces[slot.from.0 as usize], listener), now)
+        !self
+            .rules
+            .parts(&RuledPacket::between(self.interfaces[slot.from.0 as usize], listener), now)
     }
 
     #[inline(always)]
@@ -605,13 +607,13 @@ impl Network {
     }
 
     /// What the medium and the rules say about a packet.
-    fn judge(&mut self, medium: u32, index: u32, now: SimTime) -> Verdict {
+    fn judge(&mut self, medium: u32, index: u32, now: SimTime) -> PacketFate {
         if medium == LOOPBACK {
-            return Verdict::PASS;
+            return PacketFate::PASS;
         }
         let on = &mut self.media[medium as usize];
         if !on.up {
-            return Verdict { dropped: Some(DropCause::MediumDown), ..Verdict::PASS };
+            return PacketFate { dropped: Some(DropCause::MediumDown), ..PacketFate::PASS };
         }
         let place = on.place;
         let mut verdict = on.judge();
@@ -627,7 +629,7 @@ impl Network {
             // A broadcast inside a subnet is judged for each listener (`hears`).
             let concerned =
                 if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
-            let judged = Judged { place, source, destination: (concerned, host) };
+            let judged = RuledPacket { place, source, destination: (concerned, host) };
             self.rules.judge(&judged, now, &mut verdict);
         }
         verdict
@@ -642,7 +644,7 @@ impl Network {
     fn drop_packet(&mut self, index: u32, cause: DropCause) {
         let medium = &mut self.media[self.packets.slot(index).medium as usize];
         medium.counters.drop_one(cause);
-        if let (DropCause::MediumDown, Place::Link { link, .. }) = (cause, medium.place) {
+        if let (DropCause::MediumDown, FramePlace::Link { link, .. }) = (cause, medium.place) {
             self.outages.count(Carrier::Link(link));
         }
         self.packets.remove(index);
@@ -699,7 +701,7 @@ impl Network {
     pub fn reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
         let is_up = self.media[self.subnets[a.subnet.0 as usize].medium as usize].up;
-        a.subnet == b.subnet && is_up && !self.rules.parts(&Judged::between(a, b), now)
+        a.subnet == b.subnet && is_up && !self.rules.parts(&RuledPacket::between(a, b), now)
     }
 
     /// Whether a packet from one interface to another can arrive now: both are up, what lies between them
@@ -712,7 +714,7 @@ impl Network {
         is_up(a)
             && is_up(b)
             && self.is_reachable(a.subnet, b.subnet)
-            && self.rules.parting(&Judged::between(a, b), now).is_none()
+            && self.rules.parting(&RuledPacket::between(a, b), now).is_none()
     }
 
     /// Adds a rule, which acts in its time by itself.

@@ -98,7 +98,7 @@ pub(super) enum Going {
 /// One slot. The first cache line holds all that forwarding needs.
 #[derive(Clone, Debug, Default)]
 #[repr(C, align(64))]
-pub(super) struct Slot {
+pub(super) struct PacketSlot {
     source: u32,
     pub(super) destination: u32,
     source_port: u16,
@@ -121,9 +121,9 @@ pub(super) struct Slot {
     inline: [[u8; 8]; INLINE / 8],
 }
 
-const _: () = assert!(size_of::<Slot>() == 128);
+const _: () = assert!(size_of::<PacketSlot>() == 128);
 
-impl Slot {
+impl PacketSlot {
     /// IPv4 length of the packet in bytes.
     #[inline]
     pub(super) fn wire_bytes(&self) -> u32 {
@@ -169,7 +169,7 @@ impl Slot {
 /// All packets.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Packets {
-    slots: Vec<Slot>,
+    slots: Vec<PacketSlot>,
     free: Vec<u32>,
     #[allow(clippy::vec_box, reason = "growing must not copy every buffer")]
     spills: Vec<Box<[u8; PAYLOAD_MAX]>>,
@@ -241,12 +241,12 @@ impl Packets {
     }
 
     #[inline]
-    pub(super) fn slot(&self, index: u32) -> &Slot {
+    pub(super) fn slot(&self, index: u32) -> &PacketSlot {
         &self.slots[index as usize]
     }
 
     #[inline]
-    pub(super) fn slot_mut(&mut self, index: u32) -> &mut Slot {
+    pub(super) fn slot_mut(&mut self, index: u32) -> &mut PacketSlot {
         &mut self.slots[index as usize]
     }
 
@@ -288,7 +288,7 @@ impl Packets {
 
     /// Bytes all slots and spill buffers occupy.
     pub(super) fn bytes(&self) -> usize {
-        self.slots.capacity() * size_of::<Slot>()
+        self.slots.capacity() * size_of::<PacketSlot>()
             + (self.free.capacity() + self.free_spills.capacity()) * size_of::<u32>()
             + self.spills.len() * PAYLOAD_MAX
     }
@@ -297,7 +297,7 @@ impl Packets {
     fn grow(&mut self) -> u32 {
         let index = self.slots.len() as u32;
         assert!(index < 1 << 30, "more than 2^30 packets in flight");
-        self.slots.push(Slot::default());
+        self.slots.push(PacketSlot::default());
         index
     }
 

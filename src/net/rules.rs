@@ -4,9 +4,9 @@
 //! whole matter is one comparison a packet. Each rule counts how often it acted and draws from a stream of
 //! its own, `fault/NAME`, so that adding one leaves all other chance as it was.
 
-use super::capture::Place;
+use super::capture::FramePlace;
 use super::counters::DropCause;
-use super::medium::Verdict;
+use super::medium::PacketFate;
 use super::topology::{Interface, LinkId, SubnetId};
 use crate::base::{ActorId, Odds, SimDuration, SimTime, Stream, Streams};
 
@@ -34,9 +34,9 @@ pub enum RuleEffect {
     /// to `from` too, if `both_ways`.
     Partition {
         /// One side.
-        from: Members,
+        from: SideMembers,
         /// The other.
-        to: Members,
+        to: SideMembers,
         /// Whether the way back is cut too.
         both_ways: bool,
     },
@@ -51,7 +51,7 @@ pub enum RuleEffect {
 
 /// Subnets and hosts on one side of a partition.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct Members {
+pub struct SideMembers {
     /// Everyone on these subnets.
     pub subnets: Vec<SubnetId>,
     /// These hosts.
@@ -105,15 +105,15 @@ pub struct RuleCounters {
 
 /// A packet as rules see it.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Judged {
-    pub(super) place: Place,
+pub(super) struct RuledPacket {
+    pub(super) place: FramePlace,
     pub(super) source: (SubnetId, ActorId),
     /// Subnet and, unless it is a broadcast or nobody's, host.
     pub(super) destination: (Option<SubnetId>, Option<ActorId>),
 }
 
 #[derive(Clone, Debug)]
-struct Entry {
+struct RuleEntry {
     rule: Rule,
     counters: RuleCounters,
     stream: Stream,
@@ -122,18 +122,22 @@ struct Entry {
 /// All rules of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rules {
-    entries: Vec<Entry>,
+    entries: Vec<RuleEntry>,
     /// Rules alive now.
     alive: Vec<u32>,
     /// When `alive` must be looked at again.
     next_change: SimTime,
 }
 
-impl Judged {
+impl RuledPacket {
     /// One from an interface to another, where it arrives.
-    pub(super) fn between(from: Interface, to: Interface) -> Judged {
+    pub(super) fn between(from: Interface, to: Interface) -> RuledPacket {
         let destination = (Some(to.subnet), Some(to.host));
-        Judged { place: Place::Subnet(to.subnet), source: (from.subnet, from.host), destination }
+        RuledPacket {
+            place: FramePlace::Subnet(to.subnet),
+            source: (from.subnet, from.host),
+            destination,
+        }
     }
 }
 
@@ -148,15 +152,15 @@ impl RuleCounters {
     }
 }
 
-impl Members {
+impl SideMembers {
     /// Everyone on one subnet.
-    pub fn subnet(subnet: SubnetId) -> Members {
-        Members { subnets: vec![subnet], hosts: Vec::new() }
+    pub fn subnet(subnet: SubnetId) -> SideMembers {
+        SideMembers { subnets: vec![subnet], hosts: Vec::new() }
     }
 
     /// One host.
-    pub fn host(host: ActorId) -> Members {
-        Members { subnets: Vec::new(), hosts: vec![host] }
+    pub fn host(host: ActorId) -> SideMembers {
+        SideMembers { subnets: Vec::new(), hosts: vec![host] }
     }
 
     fn has(&self, subnet: Option<SubnetId>, host: Option<ActorId>) -> bool {
@@ -168,7 +172,7 @@ impl Members {
 impl Rules {
     pub(super) fn add(&mut self, rule: Rule, streams: Streams) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
-        self.entries.push(Entry { rule, counters: RuleCounters::default(), stream });
+        self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), stream });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
     }
@@ -198,7 +202,7 @@ impl Rules {
     fn refresh(&mut self, now: SimTime) {
         self.alive.clear();
         self.next_change = SimTime::MAX;
-        for (i, Entry { rule, .. }) in self.entries.iter().enumerate() {
+        for (i, RuleEntry { rule, .. }) in self.entries.iter().enumerate() {
             if now < rule.begin {
                 self.next_change = self.next_change.min(rule.begin);
             } else if now < rule.end {
@@ -209,9 +213,9 @@ impl Rules {
     }
 
     /// Lets every rule alive judge a packet, on top of what the medium's own odds said.
-    pub(super) fn judge(&mut self, packet: &Judged, now: SimTime, verdict: &mut Verdict) {
+    pub(super) fn judge(&mut self, packet: &RuledPacket, now: SimTime, verdict: &mut PacketFate) {
         for &i in &self.alive {
-            let Entry { rule, counters, stream } = &mut self.entries[i as usize];
+            let RuleEntry { rule, counters, stream } = &mut self.entries[i as usize];
             if verdict.dropped.is_none() && rule.effect.concerns(packet) {
                 counters.count(rule.effect.act(stream, verdict), now);
             }
@@ -219,14 +223,14 @@ impl Rules {
     }
 
     /// Whether a partition keeps a broadcast from one listener.
-    pub(super) fn parts(&mut self, packet: &Judged, now: SimTime) -> bool {
+    pub(super) fn parts(&mut self, packet: &RuledPacket, now: SimTime) -> bool {
         let parting = if self.any_alive(now) { self.parting(packet, now) } else { None };
         parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
     /// The partition that would stop a packet now.
-    pub(super) fn parting(&self, packet: &Judged, now: SimTime) -> Option<usize> {
-        self.entries.iter().position(|Entry { rule, .. }| {
+    pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
+        self.entries.iter().position(|RuleEntry { rule, .. }| {
             let parts = matches!(rule.effect, RuleEffect::Partition { .. });
             parts && (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
         })
@@ -234,26 +238,26 @@ impl Rules {
 }
 
 impl RuleEffect {
-    fn concerns(&self, packet: &Judged) -> bool {
+    fn concerns(&self, packet: &RuledPacket) -> bool {
         let (source_subnet, source_host) = packet.source;
         let (to_subnet, to_host) = packet.destination;
         match self {
             RuleEffect::Partition { from, to, both_ways } => {
-                let sends = |m: &Members| m.has(Some(source_subnet), Some(source_host));
-                let hears = |m: &Members| m.has(to_subnet, to_host);
+                let sends = |m: &SideMembers| m.has(Some(source_subnet), Some(source_host));
+                let hears = |m: &SideMembers| m.has(to_subnet, to_host);
                 (sends(from) && hears(to)) || (*both_ways && sends(to) && hears(from))
             }
             RuleEffect::Impair { scope, .. } => match (*scope, packet.place) {
                 (RuleScope::Everything, _) => true,
-                (RuleScope::Subnet(mine), Place::Subnet(subnet)) => mine == subnet,
-                (RuleScope::Link(mine), Place::Link { link, .. }) => mine == link,
-                (RuleScope::Sent(host, mine), Place::Subnet(subnet)) => {
+                (RuleScope::Subnet(mine), FramePlace::Subnet(subnet)) => mine == subnet,
+                (RuleScope::Link(mine), FramePlace::Link { link, .. }) => mine == link,
+                (RuleScope::Sent(host, mine), FramePlace::Subnet(subnet)) => {
                     mine == subnet && host == source_host && subnet == source_subnet
                 }
-                (RuleScope::Received(host, mine), Place::Subnet(subnet)) => {
+                (RuleScope::Received(host, mine), FramePlace::Subnet(subnet)) => {
                     mine == subnet && to_host == Some(host) && to_subnet == Some(subnet)
                 }
-                (RuleScope::Host(host), Place::Subnet(subnet)) => {
+                (RuleScope::Host(host), FramePlace::Subnet(subnet)) => {
                     (host == source_host && subnet == source_subnet)
                         || (to_host == Some(host) && to_subnet == Some(subnet))
                 }
@@ -263,7 +267,7 @@ impl RuleEffect {
     }
 
     /// Acts on a packet it concerns; tells whether anything happened.
-    fn act(&self, stream: &mut Stream, verdict: &mut Verdict) -> bool {
+    fn act(&self, stream: &mut Stream, verdict: &mut PacketFate) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { how, .. } = *self else {
             verdict.dropped = Some(DropCause::Partition);

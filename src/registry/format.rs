@@ -19,7 +19,7 @@
 //! not insist can use everything up to a tear. Equal trees under one name give equal bytes; bytes that are
 //! read with all checks give the same bytes again.
 
-use super::key::Key;
+use super::key::RegKey;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
 use super::security::{GRANTS_MAX, Rights, Security, is_account};
 use super::value::{VALUE_DATA_MAX, Value, check_value_name};
@@ -105,17 +105,17 @@ pub(super) struct HiveState {
 
 /// What was read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Image {
+pub(super) struct HiveImage {
     /// The name of the key that was saved.
     pub(super) name: Box<str>,
-    pub(super) key: Key,
+    pub(super) key: RegKey,
     pub(super) hive: HiveState,
     /// Whether every record was read up to the end.
     pub(super) complete: bool,
 }
 
 /// The bytes of a key under this name.
-pub(super) fn encode(name: &str, key: &Key, hive: HiveState) -> Result<Vec<u8>, ImageError> {
+pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8>, ImageError> {
     let mut out = vec![0; HEADER_LEN];
     out[..4].copy_from_slice(&MAGIC);
     out[4..6].copy_from_slice(&VERSION.to_le_bytes());
@@ -133,14 +133,14 @@ pub(super) fn encode(name: &str, key: &Key, hive: HiveState) -> Result<Vec<u8>, 
 }
 
 /// How many bytes [`encode`] gives. What has not changed since it was last asked costs nothing.
-pub(super) fn encoded_len(name: &str, key: &Key) -> u64 {
+pub(super) fn encoded_len(name: &str, key: &RegKey) -> u64 {
     let end = 1 + 4;
     HEADER_LEN as u64 + key_len(name, key) + end
 }
 
-fn key_len(name: &str, key: &Key) -> u64 {
+fn key_len(name: &str, key: &RegKey) -> u64 {
     let text = |text: &str| 2 + text.len() as u64;
-    let below = |key: &Key| {
+    let below = |key: &RegKey| {
         let grants = key.security().map(|security| {
             3 + security.grants().map(|(account, _)| 1 + text(account)).sum::<u64>()
         });
@@ -160,7 +160,7 @@ fn checksum(bytes: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &Key) {
+fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
     out.push(b'K');
     out.extend(depth.to_le_bytes());
     put_text(out, name);
@@ -195,7 +195,7 @@ fn put_text(out: &mut Vec<u8>, text: &str) {
 }
 
 /// Reads what [`encode`] wrote.
-pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<Image, ImageError> {
+pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<HiveImage, ImageError> {
     let hive = read_header(bytes, checks)?;
     let mut builder = Builder::default();
     let mut reader = LittleEndian::new(&bytes[HEADER_LEN..]);
@@ -209,7 +209,7 @@ pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<Image, ImageError> 
         }
     };
     let (name, key) = builder.finish();
-    Ok(Image { name, key, hive, complete })
+    Ok(HiveImage { name, key, hive, complete })
 }
 
 fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
@@ -312,7 +312,7 @@ fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
 /// Hangs keys where their depth says: the way from the saved key to the one that is read now.
 #[derive(Default)]
 struct Builder {
-    way: Vec<(Box<str>, Key)>,
+    way: Vec<(Box<str>, RegKey)>,
     keys: usize,
     /// Whether a descriptor may still come.
     fresh: bool,
@@ -333,7 +333,7 @@ impl Builder {
         {
             return Err("keys out of order");
         }
-        self.way.push((name.into(), Key::default()));
+        self.way.push((name.into(), RegKey::default()));
         self.keys += 1;
         self.fresh = true;
         Ok(())
@@ -371,7 +371,7 @@ impl Builder {
         }
     }
 
-    fn finish(mut self) -> (Box<str>, Key) {
+    fn finish(mut self) -> (Box<str>, RegKey) {
         self.close(0);
         self.way.pop().unwrap_or_default()
     }

@@ -7,7 +7,7 @@
 
 use super::error::RegistryError;
 use super::format::{self, Checks, HiveState};
-use super::key::Key;
+use super::key::RegKey;
 use super::path::{KeyPath, is_name};
 use super::saved::check_depth;
 use super::tree::Registry;
@@ -25,7 +25,7 @@ pub struct HiveId(u8);
 
 /// What loading a hive gave.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Loaded {
+pub struct LoadedHive {
     /// Whether the bytes were whole; without checks torn bytes give what came before the tear.
     pub complete: bool,
 }
@@ -34,7 +34,7 @@ pub struct Loaded {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HiveFile {
     name: Box<str>,
-    key: Arc<Key>,
+    key: Arc<RegKey>,
     state: HiveState,
 }
 
@@ -207,17 +207,17 @@ impl Registry {
     }
 
     /// Replaces a hive by a file that was never written out, as [`Registry::load`] does by its bytes.
-    pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<Loaded, RegistryError> {
+    pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<LoadedHive, RegistryError> {
         let path = self.hives.get(id)?.path.clone();
         self.check_unheld(&path, None)?;
         self.take_in(id, Arc::clone(&file.key), file.state)?;
-        Ok(Loaded { complete: true })
+        Ok(LoadedHive { complete: true })
     }
 
     fn take_in(
         &mut self,
         id: HiveId,
-        key: Arc<Key>,
+        key: Arc<RegKey>,
         state: HiveState,
     ) -> Result<(), RegistryError> {
         let path = self.hives.get(id)?.path.clone();
@@ -254,12 +254,12 @@ impl Registry {
         id: HiveId,
         bytes: &[u8],
         checks: Checks,
-    ) -> Result<Loaded, RegistryError> {
+    ) -> Result<LoadedHive, RegistryError> {
         let path = self.hives.get(id)?.path.clone();
         self.check_unheld(&path, None)?;
         let image = format::decode(bytes, checks)?;
         self.take_in(id, image.key.into(), image.hive)?;
-        Ok(Loaded { complete: image.complete })
+        Ok(LoadedHive { complete: image.complete })
     }
 
     /// Takes a hive out of the registry, with its keys; what was not flushed is lost. With a handle open

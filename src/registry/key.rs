@@ -15,40 +15,40 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// A key: its values, its subkeys, and its descriptor if it has one of its own. Equal is what has the same
 /// content in the same writing: names that differ in case are different here.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Key {
+pub struct RegKey {
     values: Vec<(Box<str>, Value)>,
-    keys: Vec<(Box<str>, Arc<Key>)>,
+    keys: Vec<(Box<str>, Arc<RegKey>)>,
     security: Option<Box<Security>>,
-    measured: Measured,
+    measured: KeyMetric,
 }
 
 /// A number that follows from the content of a key and all below it, once it has been worked out; 0 until
 /// then. It is no part of the content.
 #[derive(Default, Debug)]
-struct Measured(AtomicU64);
+struct KeyMetric(AtomicU64);
 
-impl Clone for Measured {
-    fn clone(&self) -> Measured {
-        Measured(AtomicU64::new(self.0.load(Ordering::Relaxed)))
+impl Clone for KeyMetric {
+    fn clone(&self) -> KeyMetric {
+        KeyMetric(AtomicU64::new(self.0.load(Ordering::Relaxed)))
     }
 }
 
-impl PartialEq for Measured {
-    fn eq(&self, _: &Measured) -> bool {
+impl PartialEq for KeyMetric {
+    fn eq(&self, _: &KeyMetric) -> bool {
         true
     }
 }
 
-impl Eq for Measured {}
+impl Eq for KeyMetric {}
 
-impl Key {
+impl RegKey {
     /// The values, sorted by name.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = (&str, &Value)> + ExactSizeIterator {
         self.values.iter().map(|(name, value)| (&**name, value))
     }
 
     /// The subkeys, sorted by name.
-    pub fn keys(&self) -> impl DoubleEndedIterator<Item = (&str, &Key)> + ExactSizeIterator {
+    pub fn keys(&self) -> impl DoubleEndedIterator<Item = (&str, &RegKey)> + ExactSizeIterator {
         self.keys.iter().map(|(name, key)| (&**name, &**key))
     }
 
@@ -58,17 +58,17 @@ impl Key {
     }
 
     /// The subkey of this name.
-    pub fn key(&self, name: &str) -> Option<&Key> {
+    pub fn key(&self, name: &str) -> Option<&RegKey> {
         self.key_place(name).ok().map(|at| &*self.keys[at].1)
     }
 
     /// The subkey of this name, shared with who asks.
-    pub(super) fn shared_key(&self, name: &str) -> Option<Arc<Key>> {
+    pub(super) fn shared_key(&self, name: &str) -> Option<Arc<RegKey>> {
         self.key_place(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
     /// What `measure` gives for this key, asked once for each content. It is not 0.
-    pub(super) fn measured(&self, measure: impl FnOnce(&Key) -> u64) -> u64 {
+    pub(super) fn measured(&self, measure: impl FnOnce(&RegKey) -> u64) -> u64 {
         match self.measured.0.load(Ordering::Relaxed) {
             0 => {
                 let found = measure(self);
@@ -80,7 +80,7 @@ impl Key {
     }
 
     /// The key at this path below this one.
-    pub fn descend(&self, path: &KeyPath) -> Option<&Key> {
+    pub fn descend(&self, path: &KeyPath) -> Option<&RegKey> {
         path.names().try_fold(self, |key, name| key.key(name))
     }
 
@@ -134,17 +134,17 @@ impl Key {
         self.keys.binary_search_by(|(other, _)| cmp_names(other, name))
     }
 
-    pub(super) fn descend_mut(&mut self, path: &KeyPath) -> Option<&mut Key> {
+    pub(super) fn descend_mut(&mut self, path: &KeyPath) -> Option<&mut RegKey> {
         path.names().try_fold(self, |key, name| {
             let at = key.key_place(name).ok()?;
-            key.measured = Measured::default();
+            key.measured = KeyMetric::default();
             Some(Arc::make_mut(&mut key.keys[at].1))
         })
     }
 
     /// The subkey of this name, made if it is not there: with whether it was.
-    pub(super) fn key_or_new(&mut self, name: &str) -> (&mut Key, bool) {
-        self.measured = Measured::default();
+    pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
+        self.measured = KeyMetric::default();
         let place = self.key_place(name);
         let at = place.unwrap_or_else(|at| {
             self.keys.insert(at, (name.into(), Arc::default()));
@@ -154,8 +154,8 @@ impl Key {
     }
 
     /// Puts a subkey in place of the one of this name, if there is one, whose writing is kept.
-    pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<Key>>) {
-        self.measured = Measured::default();
+    pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<RegKey>>) {
+        self.measured = KeyMetric::default();
         match self.key_place(name) {
             Ok(at) => self.keys[at].1 = key.into(),
             Err(at) => self.keys.insert(at, (name.into(), key.into())),
@@ -164,13 +164,13 @@ impl Key {
 
     /// Takes a subkey out; whether it was there.
     pub(super) fn take_key(&mut self, name: &str) -> bool {
-        self.measured = Measured::default();
+        self.measured = KeyMetric::default();
         self.key_place(name).map(|at| self.keys.remove(at)).is_ok()
     }
 
     /// Sets a value; whether that changed anything. The writing of a name that is there is kept.
     pub(super) fn put_value(&mut self, name: &str, value: Value) -> bool {
-        self.measured = Measured::default();
+        self.measured = KeyMetric::default();
         match self.value_place(name) {
             Ok(at) if self.values[at].1 == value => return false,
             Ok(at) => self.values[at].1 = value,
@@ -180,12 +180,12 @@ impl Key {
     }
 
     pub(super) fn take_value(&mut self, name: &str) -> Option<Value> {
-        self.measured = Measured::default();
+        self.measured = KeyMetric::default();
         self.value_place(name).ok().map(|at| self.values.remove(at).1)
     }
 
     pub(super) fn set_security(&mut self, security: Option<Security>) {
-        self.measured = Measured::default();
+        self.measured = KeyMetric::default();
         self.security = security.map(Box::new);
     }
 }
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn the_digest_sees_everything() {
-        let mut key = Key::default();
+        let mut key = RegKey::default();
         let mut seen = vec![key.digest()];
         key.put_value("A", Value::Dword(1));
         seen.push(key.digest());
@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn writing_over_keeps_the_first_case() {
-        let mut key = Key::default();
+        let mut key = RegKey::default();
         assert!(key.put_value("DbFileNm", Value::sz("a")));
         assert!(key.put_value("DBFILENM", Value::sz("b")));
         assert!(!key.put_value("dbfilenm", Value::sz("b")));

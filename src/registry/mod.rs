@@ -24,9 +24,9 @@ mod watch;
 
 pub use error::RegistryError;
 pub use format::{Checks, ImageError};
-pub use hive::{HiveFile, HiveId, LAZY_FLUSH, Loaded};
+pub use hive::{HiveFile, HiveId, LAZY_FLUSH, LoadedHive};
 pub use ids::{HandleId, WatchId};
-pub use key::Key;
+pub use key::RegKey;
 pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, is_name};
 pub use reg_text::{
     ExportError, MISTAKES_MAX, PassedOver, REG_LINES_MAX, RegDialect, RegFile, RegMistake,

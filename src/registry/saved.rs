@@ -6,7 +6,7 @@
 
 use super::error::RegistryError;
 use super::format::{self, Checks, HiveState};
-use super::key::Key;
+use super::key::RegKey;
 use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, Security};
 use super::tree::Registry;
@@ -88,7 +88,7 @@ impl Registry {
     }
 
     /// Puts a subtree in the place of another, without telling watches.
-    fn replace(&mut self, path: &KeyPath, key: Key) {
+    fn replace(&mut self, path: &KeyPath, key: RegKey) {
         self.make(path);
         let place = self.root.descend_mut(path).expect("it was made on the line above");
         if *place != key {
@@ -121,7 +121,7 @@ impl Registry {
 }
 
 /// The first key below this one with a descriptor of its own that does not satisfy.
-fn refusing(key: &Key, path: &KeyPath, may: &impl Fn(&Security) -> bool) -> Option<KeyPath> {
+fn refusing(key: &RegKey, path: &KeyPath, may: &impl Fn(&Security) -> bool) -> Option<KeyPath> {
     key.keys().find_map(|(name, key)| {
         if key.security().is_some_and(|security| !may(security)) {
             return Some(path.child(name));
@@ -132,7 +132,7 @@ fn refusing(key: &Key, path: &KeyPath, may: &impl Fn(&Security) -> bool) -> Opti
 }
 
 /// Whether a tree fits below a path.
-pub(super) fn check_depth(path: &KeyPath, key: &Key) -> Result<(), PathError> {
+pub(super) fn check_depth(path: &KeyPath, key: &RegKey) -> Result<(), PathError> {
     let actual = path.depth() + key.depth_below();
     if actual > DEPTH_MAX { Err(PathError::TooDeep { actual }) } else { Ok(()) }
 }

@@ -6,7 +6,7 @@
 use super::error::RegistryError;
 use super::hive::Hives;
 use super::ids::{HandleId, WatchId};
-use super::key::Key;
+use super::key::RegKey;
 use super::path::KeyPath;
 use super::security::{Rights, Security};
 use super::value::{Value, check_value_name};
@@ -30,7 +30,7 @@ struct Handle {
 /// or [`Registry::digest`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Registry {
-    pub(super) root: Key,
+    pub(super) root: RegKey,
     pub(super) hives: Hives,
     watches: Watches,
     handles: BTreeMap<HandleId, Handle>,
@@ -44,12 +44,12 @@ impl Registry {
     }
 
     /// The key at this path with everything below it.
-    pub fn key(&self, path: &KeyPath) -> Option<&Key> {
+    pub fn key(&self, path: &KeyPath) -> Option<&RegKey> {
         self.root.descend(path)
     }
 
     /// The key, or the error that it is missing.
-    pub(super) fn existing(&self, path: &KeyPath) -> Result<&Key, RegistryError> {
+    pub(super) fn existing(&self, path: &KeyPath) -> Result<&RegKey, RegistryError> {
         self.key(path).ok_or_else(|| RegistryError::KeyNotFound(path.clone()))
     }
 
@@ -65,7 +65,7 @@ impl Registry {
 
     /// The digest of a subtree; that of an empty key if there is none. The name of the key is not in it.
     pub fn digest(&self, path: &KeyPath) -> u64 {
-        self.key(path).map_or_else(|| Key::default().digest(), Key::digest)
+        self.key(path).map_or_else(|| RegKey::default().digest(), RegKey::digest)
     }
 
     /// Makes a key and those above it that are missing; whether it is new.
@@ -119,7 +119,7 @@ impl Registry {
         Ok(())
     }
 
-    fn key_mut(&mut self, path: &KeyPath) -> Result<&mut Key, RegistryError> {
+    fn key_mut(&mut self, path: &KeyPath) -> Result<&mut RegKey, RegistryError> {
         self.root.descend_mut(path).ok_or_else(|| RegistryError::KeyNotFound(path.clone()))
     }
 

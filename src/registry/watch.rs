@@ -43,7 +43,7 @@ impl BitOr for WatchFilter {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Watch {
+struct KeyWatch {
     path: KeyPath,
     subtree: bool,
     filter: WatchFilter,
@@ -56,7 +56,7 @@ struct Watch {
 /// in it once at most.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Watches {
-    all: BTreeMap<WatchId, Watch>,
+    all: BTreeMap<WatchId, KeyWatch>,
     /// The armed ones by the compared form of their path.
     armed: BTreeMap<Box<str>, Vec<WatchId>>,
     signals: Vec<WatchId>,
@@ -75,7 +75,7 @@ impl Watches {
         }
         self.last += 1;
         let id = WatchId(self.last);
-        let watch = Watch { path: path.clone(), subtree, filter, armed: true, signalled: false };
+        let watch = KeyWatch { path: path.clone(), subtree, filter, armed: true, signalled: false };
         self.all.insert(id, watch);
         self.armed.entry(path.folded().into()).or_default().push(id);
         Ok(id)
@@ -172,7 +172,7 @@ impl Watches {
     }
 }
 
-fn fire(watch: &mut Watch, id: WatchId, signals: &mut Vec<WatchId>) {
+fn fire(watch: &mut KeyWatch, id: WatchId, signals: &mut Vec<WatchId>) {
     watch.armed = false;
     if !watch.signalled {
         watch.signalled = true;

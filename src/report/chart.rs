@@ -27,10 +27,10 @@ pub struct Chart {
     name: String,
     pub(super) title: String,
     pub(super) subtitle: String,
-    pub(super) kind: Kind,
-    pub(super) lines: Vec<Line>,
+    pub(super) kind: ChartKind,
+    pub(super) lines: Vec<ChartLine>,
     /// The same lines with more points around a fault, if there are more.
-    pub(super) close: Vec<Line>,
+    pub(super) close: Vec<ChartLine>,
     /// Around which fault, if that is settled; else it is the one that tells most.
     pub(super) told_by: Option<usize>,
     /// Unit of the measured values: of the vertical axis over time, of the horizontal one of a distribution.
@@ -45,7 +45,7 @@ pub struct Chart {
 }
 
 #[derive(Copy, Clone, PartialEq, Debug, Default)]
-pub(super) enum Kind {
+pub(super) enum ChartKind {
     /// Values over time, between two moments in seconds.
     Time { from: f64, until: f64 },
     /// Which part of the values is at most so large.
@@ -65,12 +65,12 @@ pub(super) struct Panel {
     pub(super) what: String,
     pub(super) unit: String,
     /// Its settings; the points are the values of the runs by seed, and nothing.
-    pub(super) lines: Vec<Line>,
+    pub(super) lines: Vec<ChartLine>,
 }
 
 /// One line of a chart.
 #[derive(Clone, Debug)]
-pub(super) struct Line {
+pub(super) struct ChartLine {
     pub(super) name: String,
     /// See [`crate::measure::Series::steps`].
     pub(super) steps: bool,
@@ -85,17 +85,17 @@ pub(super) struct Line {
     pub(super) count: u64,
 }
 
-impl Line {
-    pub(super) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> Line {
+impl ChartLine {
+    pub(super) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> ChartLine {
         let count = points.len() as u64;
-        Line { name, steps, points, band: Vec::new(), note: String::new(), count }
+        ChartLine { name, steps, points, band: Vec::new(), note: String::new(), count }
     }
 }
 
 impl Chart {
     /// A chart without lines, of the values of a chart of runs.
     pub(super) fn over_time(chart: &str, line: &str, unit: &str, until: f64) -> Chart {
-        let kind = Kind::Time { from: 0.0, until };
+        let kind = ChartKind::Time { from: 0.0, until };
         let (title, what) = describe(chart, unit, kind);
         let named = if line.is_empty() { chart.to_string() } else { format!("{chart}-{line}") };
         let title = if line.is_empty() { title } else { format!("{title}: {line}") };
@@ -110,7 +110,7 @@ impl Chart {
 
     /// A chart of panels.
     pub(super) fn panels(name: &str, title: String, panels: Vec<Panel>) -> Chart {
-        Chart { kind: Kind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
+        Chart { kind: ChartKind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
     }
 
     /// A name for files: lower-case letters, digits and dashes. No two charts of a folder share one.
@@ -119,7 +119,7 @@ impl Chart {
     }
 
     pub(super) fn height(&self) -> u32 {
-        if self.kind == Kind::Strips { strips::height(self) } else { SIZE.1 }
+        if self.kind == ChartKind::Strips { strips::height(self) } else { SIZE.1 }
     }
 
     /// The chart as an SVG document, 1200 wide and 600 high or less.
@@ -147,7 +147,7 @@ impl Chart {
         Some(Chart {
             name: format!("{}-fault", self.name),
             title: format!("{}, close to: {}", self.title, fault.title()),
-            kind: Kind::Time { from, until },
+            kind: ChartKind::Time { from, until },
             lines: lines.clone(),
             ..self.clone()
         })
@@ -159,8 +159,8 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
     for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
-        let kind = Kind::Time { from: 0.0, until };
-        let line = Line::new(s.line.clone(), s.steps, s.points.clone());
+        let kind = ChartKind::Time { from: 0.0, until };
+        let line = ChartLine::new(s.line.clone(), s.steps, s.points.clone());
         place(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
     }
     for h in &result.histograms {
@@ -170,8 +170,8 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
         }
         values.sort_by(f64::total_cmp);
         let points = values.iter().enumerate().map(|(i, &v)| (v, (i + 1) as f64)).collect();
-        let line = Line { count: h.count, ..Line::new(h.line.clone(), true, points) };
-        place(&mut all, (&h.chart, &h.unit, Kind::Distribution), result).lines.push(line);
+        let line = ChartLine { count: h.count, ..ChartLine::new(h.line.clone(), true, points) };
+        place(&mut all, (&h.chart, &h.unit, ChartKind::Distribution), result).lines.push(line);
     }
     told_apart(finish(all, result.sim_time.as_secs_f64()))
 }
@@ -179,7 +179,7 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
 /// The chart that takes a line of this chart name, unit and kind, made if there is none yet.
 fn place<'a>(
     all: &'a mut Vec<Chart>,
-    (chart, unit, kind): (&str, &str, Kind),
+    (chart, unit, kind): (&str, &str, ChartKind),
     result: &RunResult,
 ) -> &'a mut Chart {
     if let Some(i) = all.iter().position(|c| c.key == chart && c.unit == unit && c.kind == kind) {
@@ -203,7 +203,7 @@ fn place<'a>(
 }
 
 /// Title and axis text of a chart; unknown ones are called what they are named.
-fn describe(chart: &str, unit: &str, kind: Kind) -> (String, String) {
+fn describe(chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
     for &(name, title, what) in captions() {
         if let Some(rest) =
             chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
@@ -212,7 +212,10 @@ fn describe(chart: &str, unit: &str, kind: Kind) -> (String, String) {
         }
     }
     let words = words(chart);
-    (capital(&words), if unit == "1" || kind == Kind::Distribution { words } else { unit.into() })
+    (
+        capital(&words),
+        if unit == "1" || kind == ChartKind::Distribution { words } else { unit.into() },
+    )
 }
 
 /// Orders the charts, adds those close to a fault, and keeps to the limit.
@@ -221,7 +224,7 @@ pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
     all.sort_by_key(rank); // stable: others keep their order
     let mut out: Vec<Chart> = Vec::new();
     for chart in all {
-        let close = chart.close_up(until).filter(|_| chart.kind != Kind::Distribution);
+        let close = chart.close_up(until).filter(|_| chart.kind != ChartKind::Distribution);
         out.push(chart);
         out.extend(close);
     }

@@ -7,7 +7,7 @@
 //! thickness, so that both are seen.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{Chart, Kind, Line, SIZE};
+use super::chart::{Chart, ChartKind, ChartLine, SIZE};
 use super::format::{so_many, value};
 use super::ticks::{self, Tick};
 use super::{panels, strips};
@@ -78,11 +78,11 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     {
         text(&mut out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
     }
-    if chart.kind == Kind::Strips {
+    if chart.kind == ChartKind::Strips {
         strips::draw(&mut out, chart);
         return out;
     }
-    if chart.kind == Kind::Panels {
+    if chart.kind == ChartKind::Panels {
         panels::draw(&mut out, chart);
         return out;
     }
@@ -181,8 +181,8 @@ fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     if items.is_empty() { top - ROW / 2.0 } else { y + ROW / 2.0 }
 }
 
-fn legend_text(chart: &Chart, line: &Line) -> String {
-    if chart.kind != Kind::Distribution {
+fn legend_text(chart: &Chart, line: &ChartLine) -> String {
+    if chart.kind != ChartKind::Distribution {
         return line.name.clone();
     }
     let n = line.points.len();
@@ -195,12 +195,12 @@ fn legend_text(chart: &Chart, line: &Line) -> String {
 }
 
 fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
-    if chart.kind == Kind::Distribution {
+    if chart.kind == ChartKind::Distribution {
         return ticks::value(100.0, "%", false);
     }
     let values = || {
         let lines = chart.lines.iter();
-        let tops = |l: &Line| l.band.iter().map(|b| b.2).collect::<Vec<_>>();
+        let tops = |l: &ChartLine| l.band.iter().map(|b| b.2).collect::<Vec<_>>();
         let own = lines.flat_map(move |l| l.points.iter().map(|p| p.1).chain(tops(l)));
         own.filter(|v| v.is_finite())
     };
@@ -209,8 +209,8 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
 
 fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
     match chart.kind {
-        Kind::Time { from, until } => ((from, until), false, ticks::clock(from, until, 14)),
-        Kind::Distribution | Kind::Strips | Kind::Panels => {
+        ChartKind::Time { from, until } => ((from, until), false, ticks::clock(from, until, 14)),
+        ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
             let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
             let max = values().fold(0.0, f64::max);
             let max = if max > 0.0 { max } else { 1.0 };
@@ -223,7 +223,7 @@ fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
 }
 
 /// Where the bar and the name of a fault or step stand above the plot.
-struct Row {
+struct LabelRow {
     row: usize,
     /// Of the bar, in pixels.
     from: f64,
@@ -237,7 +237,7 @@ struct Row {
 
 /// Faults and steps that a chart over time shows: begin, end, name, and whether it is a step.
 fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
-    let Kind::Time { from, until } = chart.kind else { return Vec::new() };
+    let ChartKind::Time { from, until } = chart.kind else { return Vec::new() };
     let faults = chart.faults.iter().map(|f| (f.from, f.until, f.title(), false));
     let steps = chart.steps.iter().map(|(at, what)| (*at, *at, what.clone(), true));
     faults.chain(steps).filter(|&(a, b, ..)| b >= from && a <= until).collect()
@@ -245,7 +245,7 @@ fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
 
 /// Gives each fault, then each step the first row where its bar and name have room; those that find none get
 /// a row past the last. A fault that comes again and again is named once, and has a row for its other times.
-fn rows(plot: &Plot, chart: &Chart) -> Vec<Row> {
+fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
     const GAP: f64 = 12.0;
     let visible = visible(chart);
     // How often each was, and from its second time to the end of its last.
@@ -274,7 +274,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<Row> {
         let (from, until) = (plot.x(*from), plot.x(*until).max(plot.x(*from) + 3.0));
         let times = again.get(name.as_str()).filter(|_| !is_step);
         if let Some(&row) = row_of_others.get(name.as_str()).filter(|_| !is_step) {
-            rows.push(Row { row, from, until, label: String::new(), label_at: from, is_step });
+            rows.push(LabelRow { row, from, until, label: String::new(), label_at: from, is_step });
             continue;
         }
         let label = match times {
@@ -287,7 +287,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<Row> {
             if until + 6.0 + wide <= plot.right { until + 6.0 } else { from - 6.0 - wide };
         let label_at = label_at.max(plot.left);
         let row = place((from.min(label_at), until.max(label_at + wide)));
-        rows.push(Row { row, from, until, label, label_at, is_step });
+        rows.push(LabelRow { row, from, until, label, label_at, is_step });
         if let Some((_, second, last)) = times {
             row_of_others.insert(name, place((plot.x(*second), plot.x(*last))));
         }
@@ -295,7 +295,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<Row> {
     rows
 }
 
-fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[Row], top: f64) {
+fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f64) {
     // One shade over all that overlap, so that many faults do not add up to a solid block.
     let faults = rows.iter().filter(|r| !r.is_step);
     let mut spans: Vec<(f64, f64)> = faults.map(|r| (r.from, r.until)).collect();
@@ -353,8 +353,8 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
         }
     }
     let (x_name, y_name) = match chart.kind {
-        Kind::Time { .. } => ("simulated time".to_string(), chart.what.clone()),
-        Kind::Distribution | Kind::Strips | Kind::Panels => {
+        ChartKind::Time { .. } => ("simulated time".to_string(), chart.what.clone()),
+        ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
             let name = format!("{} (logarithmic)", chart.what);
             (name, "of all values are at most so large".to_string())
         }
@@ -367,7 +367,7 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
 
 /// Where most of the values lie, as a shade behind each line.
 fn bands(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let Kind::Time { from, until } = chart.kind else { return };
+    let ChartKind::Time { from, until } = chart.kind else { return };
     for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
         let changes = || line.band.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)).map(|same| same[0]);
         let ends = changes().skip(1).map(|b| b.0).chain([until]);
@@ -387,9 +387,11 @@ fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     for index in indexes {
         let line = &chart.lines[index];
         let paths = match chart.kind {
-            Kind::Distribution | Kind::Strips | Kind::Panels => vec![cumulative(plot, line)],
-            Kind::Time { from, until } if line.steps => holding(plot, line, from, until),
-            Kind::Time { from, until } => windows(plot, line, from, until),
+            ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
+                vec![cumulative(plot, line)]
+            }
+            ChartKind::Time { from, until } if line.steps => holding(plot, line, from, until),
+            ChartKind::Time { from, until } => windows(plot, line, from, until),
         };
         for points in paths.into_iter().filter(|p| p.len() > 1) {
             let width = thickness(index, count);
@@ -399,7 +401,7 @@ fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
 }
 
 /// A value that holds until the next point; a value that is no number breaks the line.
-fn holding(plot: &Plot, line: &Line, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
+fn holding(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut paths = vec![Vec::new()];
     let nexts = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
     for (&(t, v), next) in line.points.iter().zip(nexts) {
@@ -415,7 +417,7 @@ fn holding(plot: &Plot, line: &Line, from: f64, until: f64) -> Vec<Vec<(f64, f64
 }
 
 /// A value for each window ending at its point; where windows are missing the line breaks.
-fn windows(plot: &Plot, line: &Line, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
+fn windows(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut gaps: Vec<f64> = line.points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);
     let usual = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
@@ -440,7 +442,7 @@ fn windows(plot: &Plot, line: &Line, from: f64, until: f64) -> Vec<Vec<(f64, f64
 }
 
 /// Per cent of the values that are at most so large, as steps.
-fn cumulative(plot: &Plot, line: &Line) -> Vec<(f64, f64)> {
+fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
     let n = line.points.len() as f64;
     let mut path = vec![(plot.left, plot.y(0.0))];
     let mut height = plot.y(0.0);
@@ -549,7 +551,7 @@ mod tests {
             y_top: 100.0,
         };
         let points = vec![(10.0, 50.0), (20.0, 60.0), (30.0, 70.0), (60.0, 80.0), (70.0, 90.0)];
-        let line = Line::new(String::new(), false, points);
+        let line = ChartLine::new(String::new(), false, points);
         let paths = windows(&plot, &line, 0.0, 100.0);
         let paths: Vec<_> = paths.into_iter().filter(|p| !p.is_empty()).collect();
         assert_eq!(paths.len(), 2);

@@ -5,13 +5,13 @@
 //! measured is `null`. `faults`, `timeline` and `notes` are there only
 //! if there were any.
 
-use super::timeline::{Entry, entries};
+use super::timeline::{TimelineEntry, entries};
 use crate::measure::{ExpectationResult, FaultSpan, Measure, Note, PacketsHit, RunResult, Verdict};
 use serde::Serialize;
 use serde::ser::Serializer;
 
 #[derive(Serialize)]
-struct Summary<'a> {
+struct RunSummary<'a> {
     scenario: &'a str,
     seed: u64,
     digest: String,
@@ -25,16 +25,16 @@ struct Summary<'a> {
     expectations: &'a [ExpectationResult],
     measures: InOrder<&'a Measure>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    faults: Vec<Fault<'a>>,
+    faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    timeline: Vec<Entry>,
+    timeline: Vec<TimelineEntry>,
     #[serde(skip_serializing_if = "<[Note]>::is_empty")]
     notes: &'a [Note],
 }
 
 /// A fault as it happened; `hit` are the hosts in words.
 #[derive(Serialize)]
-struct Fault<'a> {
+struct FaultJson<'a> {
     name: &'a str,
     hit: &'a str,
     from_s: f64,
@@ -72,8 +72,8 @@ pub fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
     indented(&summary(result, wall_s))
 }
 
-fn fault(fault: &FaultSpan) -> Fault<'_> {
-    Fault {
+fn fault(fault: &FaultSpan) -> FaultJson<'_> {
+    FaultJson {
         name: &fault.name,
         hit: &fault.hit,
         from_s: fault.from,
@@ -82,8 +82,8 @@ fn fault(fault: &FaultSpan) -> Fault<'_> {
     }
 }
 
-fn summary(result: &RunResult, wall_s: Option<f64>) -> Summary<'_> {
-    Summary {
+fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
+    RunSummary {
         scenario: &result.scenario,
         seed: result.seed,
         digest: format!("{:016x}", result.digest),

@@ -80,7 +80,7 @@ pub fn render_all(result: &RunResult, wall_s: Option<f64>) -> Vec<(String, Vec<u
 }
 
 /// What a batch needs of a file system; tests put a failing one in its place.
-pub(super) trait Disk {
+pub(super) trait OutputDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()>;
     fn is_dir(&self, path: &Path) -> bool;
     /// Creates, writes and syncs a file that must not exist.
@@ -93,7 +93,7 @@ pub(super) trait Disk {
 
 pub(super) struct RealDisk;
 
-impl Disk for RealDisk {
+impl OutputDisk for RealDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()> {
         std::fs::create_dir_all(path)
     }
@@ -124,7 +124,7 @@ pub(super) fn failed<'a>(
 }
 
 /// Creates a folder and those above it.
-pub(super) fn create_dir(disk: &mut impl Disk, dir: &Path) -> Result<(), OutputError> {
+pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), OutputError> {
     disk.create_dir(dir).map_err(|e| {
         let reason = match e.kind() {
             io::ErrorKind::AlreadyExists | io::ErrorKind::NotADirectory => {
@@ -151,7 +151,7 @@ pub(super) struct Batch<'a> {
 /// Writes all files or none. What is old and not new goes before anything gets its name, and the list of the
 /// folder comes first, so that whatever is interrupted, the list names all that is there.
 pub(super) fn write_batch(
-    disk: &mut impl Disk,
+    disk: &mut impl OutputDisk,
     dir: &Path,
     mut batch: Batch<'_>,
 ) -> Result<Vec<PathBuf>, OutputError> {
@@ -190,7 +190,7 @@ pub(super) fn write_batch(
 
 /// Writes every file under its temporary name; `parts` has those and the final ones, even when one fails.
 fn write_parts(
-    disk: &mut impl Disk,
+    disk: &mut impl OutputDisk,
     dir: &Path,
     writer: u32,
     files: &[&(String, Vec<u8>)],
@@ -304,7 +304,7 @@ mod tests {
         }
     }
 
-    impl Disk for FailingDisk {
+    impl OutputDisk for FailingDisk {
         fn create_dir(&mut self, _: &Path) -> io::Result<()> {
             self.operate()
         }

@@ -88,14 +88,14 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::chart::Line;
+    use super::super::chart::ChartLine;
     use super::*;
 
     #[test]
     fn every_setting_has_a_bar_of_its_median_and_everything_stays_inside() {
         let line = |name: &str, values: &[f64]| {
             let points = values.iter().map(|v| (*v, 0.0)).collect();
-            Line::new(name.into(), true, points)
+            ChartLine::new(name.into(), true, points)
         };
         let panel = |unit: &str, scale: f64| Panel {
             title: "Stale answers".into(),

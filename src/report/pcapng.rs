@@ -44,7 +44,7 @@ pub struct CaptureWriter<W: Write> {
 
 /// A subnet or link of the capture.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct InterfaceId(u32);
+pub struct CaptureInterface(u32);
 
 /// A packet as it passed a subnet or link.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -84,14 +84,14 @@ impl<W: Write> CaptureWriter<W> {
     }
 
     /// Adds a subnet or link under its name. Times have nanoseconds.
-    pub fn interface(&mut self, name: &str) -> Result<InterfaceId, CaptureError> {
+    pub fn interface(&mut self, name: &str) -> Result<CaptureInterface, CaptureError> {
         let options = vec![
             InterfaceDescriptionOption::IfName(Cow::Borrowed(name)),
             InterfaceDescriptionOption::IfTsResol(9),
         ];
         let block = InterfaceDescriptionBlock { linktype: DataLink::ETHERNET, snaplen: 0, options };
         self.writer.write_pcapng_block(block).map_err(write_error)?;
-        let id = InterfaceId(self.interfaces);
+        let id = CaptureInterface(self.interfaces);
         self.interfaces += 1;
         Ok(id)
     }
@@ -99,7 +99,7 @@ impl<W: Write> CaptureWriter<W> {
     /// Writes a packet seen at `time`.
     pub fn frame(
         &mut self,
-        interface: InterfaceId,
+        interface: CaptureInterface,
         time: SimTime,
         packet: &CapturedPacket<'_>,
     ) -> Result<(), CaptureError> {
@@ -347,7 +347,7 @@ mod tests {
     #[test]
     fn what_cannot_be_written_is_an_error() {
         let mut capture = CaptureWriter::new(Vec::new(), 0).expect("memory takes everything");
-        let stranger = InterfaceId(0);
+        let stranger = CaptureInterface(0);
         let error =
             capture.frame(stranger, SimTime::ZERO, &datagram(b"x")).expect_err("no interface");
         assert_eq!(error.to_string(), "interface 0 was never added to this capture");

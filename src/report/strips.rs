@@ -5,7 +5,7 @@
 //! and the extremes. Dots at the same place are stacked, so that a heap reads as a heap.
 
 use super::canvas::{Anchor, Shape, text_width};
-use super::chart::{Chart, Line, SIZE};
+use super::chart::{Chart, ChartLine, SIZE};
 use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
 use super::format::{quantile, so_many};
 use super::ticks;
@@ -38,12 +38,12 @@ pub(super) fn height(chart: &Chart) -> u32 {
 pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, top) = (f64::from(SIZE.0), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
-    let widest = |texts: &dyn Fn(&Line) -> String, most: f64| {
+    let widest = |texts: &dyn Fn(&ChartLine) -> String, most: f64| {
         lines.iter().map(|l| text_width(&texts(l), TEXT)).fold(0.0, f64::max).min(most)
     };
     let names = widest(&|l| l.name.clone(), 260.0);
     let notes = widest(&|l| l.note.clone(), 300.0);
-    let axis = Axis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
+    let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
     let strip = strip_height(chart);
     let bottom = top + strip * lines.len() as f64;
     let mut free_from = 0.0;
@@ -79,7 +79,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     }
 }
 
-struct Axis {
+struct StripAxis {
     left: f64,
     right: f64,
     from: f64,
@@ -88,8 +88,8 @@ struct Axis {
     ticks: Vec<ticks::Tick>,
 }
 
-impl Axis {
-    fn new(chart: &Chart, left: f64, right: f64) -> Axis {
+impl StripAxis {
+    fn new(chart: &Chart, left: f64, right: f64) -> StripAxis {
         let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
         let max = values().fold(f64::NEG_INFINITY, f64::max);
         let min = values().fold(f64::INFINITY, f64::min).min(max);
@@ -99,7 +99,7 @@ impl Axis {
             true => ticks::log(min, max, &chart.unit),
             false => ticks::span(min, max, &chart.unit, whole),
         };
-        Axis { left, right, from, until, log, ticks }
+        StripAxis { left, right, from, until, log, ticks }
     }
 
     fn x(&self, value: f64) -> f64 {
@@ -110,7 +110,13 @@ impl Axis {
 }
 
 /// The dots of a strip, its bar and its median.
-fn dots(out: &mut Vec<Shape>, axis: &Axis, line: &Line, index: usize, (middle, strip): (f64, f64)) {
+fn dots(
+    out: &mut Vec<Shape>,
+    axis: &StripAxis,
+    line: &ChartLine,
+    index: usize,
+    (middle, strip): (f64, f64),
+) {
     let values: Vec<f64> = line.points.iter().map(|p| p.0).collect();
     let Some((&first, &last)) = values.first().zip(values.last()) else { return };
     let ink = colour(index);
@@ -149,7 +155,7 @@ mod tests {
         let mut chart = Chart::strips("x", "X".into(), "x".into(), "s");
         for values in strips {
             let points = values.iter().map(|&v| (v, 0.0)).collect();
-            chart.lines.push(Line::new("one".into(), true, points));
+            chart.lines.push(ChartLine::new("one".into(), true, points));
         }
         chart
     }

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 /// One entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub(super) struct Entry {
+pub(super) struct TimelineEntry {
     /// Seconds since the start of the run.
     #[serde(rename = "at_s")]
     pub(super) at: f64,
@@ -55,11 +55,11 @@ fn packets(fault: &FaultSpan) -> Option<String> {
 
 /// Faults and notable moments in order of time; what happens at the same time keeps the order of the run,
 /// faults first.
-pub(super) fn entries(result: &RunResult) -> Vec<Entry> {
+pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
     let end = result.sim_time.as_secs_f64();
     let mut all = Vec::with_capacity(result.faults.len() * 2 + result.notable.len());
     for fault in &result.faults {
-        let entry = |at, what: &str| Entry {
+        let entry = |at, what: &str| TimelineEntry {
             at,
             who: "fault".to_string(),
             what: format!("{}{what}", fault.title()),
@@ -76,7 +76,7 @@ pub(super) fn entries(result: &RunResult) -> Vec<Entry> {
             all.push(entry(fault.until, &format!(": over{figures}")));
         }
     }
-    all.extend(result.notable.iter().map(|e| Entry {
+    all.extend(result.notable.iter().map(|e| TimelineEntry {
         at: e.at.as_secs_f64(),
         who: e.who.clone(),
         what: e.what.clone(),

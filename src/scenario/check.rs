@@ -4,7 +4,7 @@
 //! here can be read without further questions; whether names exist and things fit together is asked later.
 
 use super::diagnose::{Basis, Mistake, Mistakes, listed, nearest};
-use super::document::{Node, Span, Table, Value, write_value};
+use super::document::{Item, Span, Table, Toml, write_value};
 use super::language::{EACH_OF, Key, Kind, Lead, SCENARIO, Spec, lead, meanings, tables_of};
 use super::values::{self, Unfit};
 use crate::wire::{Suffix, WrittenName};
@@ -115,21 +115,21 @@ fn belongs_in(key: &str, spec: &'static Spec, table: &Table) -> Option<&'static 
 }
 
 /// Checks a value. `key` and `key_span` name it in messages.
-fn check(node: &Node, kind: &Kind, key: &str, key_span: Span, out: &mut Mistakes) {
+fn check(node: &Item, kind: &Kind, key: &str, key_span: Span, out: &mut Mistakes) {
     match (kind, &node.value) {
         (Kind::Any | Kind::Vary, _) => {}
-        (Kind::Table(spec), Value::Table(table)) => check_table(table, spec, key_span, out),
-        (Kind::List(item), Value::List(items)) => {
+        (Kind::Table(spec), Toml::Table(table)) => check_table(table, spec, key_span, out),
+        (Kind::List(item), Toml::List(items)) => {
             for node in items {
                 check(node, item, key, node.span, out);
             }
         }
-        (Kind::Hosts | Kind::Refs(_), Value::List(items)) => {
+        (Kind::Hosts | Kind::Refs(_), Toml::List(items)) => {
             for node in items {
                 check(node, &Kind::Text, key, node.span, out);
             }
         }
-        (Kind::Named(what, item), Value::Table(table)) => {
+        (Kind::Named(what, item), Toml::Table(table)) => {
             for entry in &table.entries {
                 if entry.key.trim().is_empty() {
                     out.add(Mistake::new(entry.key_span, format!("a {what} needs a name")));
@@ -146,13 +146,13 @@ fn check(node: &Node, kind: &Kind, key: &str, key_span: Span, out: &mut Mistakes
     }
 }
 
-fn check_either(node: &Node, kinds: &[Kind], key: &str, key_span: Span, out: &mut Mistakes) {
+fn check_either(node: &Item, kinds: &[Kind], key: &str, key_span: Span, out: &mut Mistakes) {
     // Structured alternatives are told apart by their type; scalars by whether they fit.
     let same_type = |kind: &&Kind| match (&node.value, kind) {
-        (Value::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
-        (Value::List(_), Kind::List(_) | Kind::Hosts | Kind::Refs(_)) => true,
-        (Value::Switch(_), Kind::Switch) => true,
-        (Value::Table(_) | Value::List(_) | Value::Switch(_), _) => false,
+        (Toml::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
+        (Toml::List(_), Kind::List(_) | Kind::Hosts | Kind::Refs(_)) => true,
+        (Toml::Switch(_), Kind::Switch) => true,
+        (Toml::Table(_) | Toml::List(_) | Toml::Switch(_), _) => false,
         (_, Kind::Table(_) | Kind::Named(..) | Kind::List(_) | Kind::Switch) => false,
         _ => true,
     };
@@ -175,7 +175,7 @@ fn check_either(node: &Node, kinds: &[Kind], key: &str, key_span: Span, out: &mu
     }
 }
 
-fn unfit_mistake(node: &Node, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
+fn unfit_mistake(node: &Item, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
     let message = match node.text() {
         Some(text) if text.trim().is_empty() => format!("`{key}` is empty"),
         _ if unfit.why.is_empty() => {
@@ -196,7 +196,7 @@ fn unfit_mistake(node: &Node, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
     if why.is_empty() && unfit.meant.is_none() || message_says_it(&mistake) {
         let is_entry = SCENARIO.find(key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
         return match (&node.value, wrapped(node, kind)) {
-            (Value::Table(_), _) if is_entry => {
+            (Toml::Table(_), _) if is_entry => {
                 mistake.hint(format!("write [[{key}]] above the keys of each"))
             }
             (_, Some(right)) => mistake.hint(format!("write {right}")),
@@ -213,12 +213,12 @@ fn unfit_mistake(node: &Node, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
 }
 
 /// A value with the brackets or the key that it lacks: `["wins"]`, `{ at_least = "99%" }`.
-fn wrapped(node: &Node, kind: &Kind) -> Option<String> {
+fn wrapped(node: &Item, kind: &Kind) -> Option<String> {
     match kind {
         Kind::List(item) if fits(node, item).is_ok() => Some(format!("[{}]", write_value(node))),
         Kind::Table(spec) => {
             // A key that takes any text says nothing about which was meant.
-            let any = Node { span: node.span, value: Value::Text("?".to_string()) };
+            let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
             let takes =
                 |key: &&Key| fits(node, &key.kind).is_ok() && fits(&any, &key.kind).is_err();
             let key = spec.all_keys().find(takes)?;
@@ -234,23 +234,23 @@ fn message_says_it(mistake: &Mistake) -> bool {
 }
 
 /// Whether a scalar is what it should be.
-fn fits(node: &Node, kind: &Kind) -> Result<(), Unfit> {
+fn fits(node: &Item, kind: &Kind) -> Result<(), Unfit> {
     let wrong_type = Err(Unfit { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
-        (Value::Switch(_), Kind::Switch) => return Ok(()),
-        (Value::Integer(n), Kind::Number(low, high)) => {
+        (Toml::Switch(_), Kind::Switch) => return Ok(()),
+        (Toml::Integer(n), Kind::Number(low, high)) => {
             let n = n.and_then(|n| u64::try_from(n).ok());
             return match n {
                 Some(n) if (*low..=*high).contains(&n) => Ok(()),
                 _ => Err(Unfit { why: "out of range".to_string(), meant: None }),
             };
         }
-        (Value::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
-        (Value::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
+        (Toml::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
+        (Toml::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
             let why = "a number needs a unit, in quotes".to_string();
             return Err(Unfit { why, meant: Some(format!("\"{n}s\"")) });
         }
-        (Value::Text(text), _) => text.as_str(),
+        (Toml::Text(text), _) => text.as_str(),
         _ => return wrong_type,
     };
     match kind {

@@ -9,7 +9,7 @@ use super::types::HostRef;
 use super::witness::{Ended, Witness};
 use crate::base::{Odds, SimDuration, SimTime};
 use crate::measure::Watcher;
-use crate::measure::lookups::Answer;
+use crate::measure::lookups::LookupResult;
 use crate::sim::{What, World};
 use std::any::Any;
 
@@ -83,7 +83,7 @@ pub struct Tally {
     /// In each window of this length; `None` for the whole stretch.
     pub window: Option<SimDuration>,
     /// Whether an answer is one of those that are limited, and whether it counts at all.
-    pub counts: fn(Answer) -> (bool, bool),
+    pub counts: fn(LookupResult) -> (bool, bool),
     /// Whether so many, of so many in all, are within the limit.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,
     /// Whether what is not within the limit cannot come back.

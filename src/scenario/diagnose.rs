@@ -43,14 +43,14 @@ pub struct Mistake {
     /// What is allowed, shown below.
     pub notes: Vec<String>,
     /// Where it stands in a file that the scenario names at `span`.
-    pub line: Option<Box<Line>>,
+    pub line: Option<Box<FileLine>>,
     /// What else it depends on.
     pub basis: Basis,
 }
 
 /// A line of a file that a scenario names.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Line {
+pub struct FileLine {
     /// The file, as the scenario names it.
     pub path: String,
     /// The line, counted from 1.
@@ -72,7 +72,7 @@ pub struct Mistakes {
 }
 
 /// A mistake's place, ready to be shown.
-struct Place<'a> {
+struct ShownPlace<'a> {
     /// The file, or the option of the command line.
     name: &'a str,
     line: usize,
@@ -98,7 +98,7 @@ impl Mistake {
     /// In this line of a file that the scenario names.
     pub fn in_line(mut self, path: &str, number: u32, text: &str) -> Mistake {
         let (path, text) = (path.to_string(), text.trim_end().to_string());
-        self.line = Some(Box::new(Line { path, number, text }));
+        self.line = Some(Box::new(FileLine { path, number, text }));
         self
     }
 
@@ -176,7 +176,7 @@ impl Mistakes {
             return;
         };
         let in_text = |span: &Span| {
-            let Place { name, line, .. } = self.text_place(*span);
+            let ShownPlace { name, line, .. } = self.text_place(*span);
             (name, line)
         };
         let note = same_in(in_text(first), others.iter().map(in_text).collect());
@@ -201,7 +201,7 @@ impl Mistakes {
         let mut told: BTreeMap<_, usize> = BTreeMap::new();
         let mut remarks: Vec<(Mistake, Vec<usize>)> = Vec::new();
         for remark in list {
-            let Place { name, line, .. } = self.place(remark);
+            let ShownPlace { name, line, .. } = self.place(remark);
             let key = (name, remark.message.as_str(), remark.hint.as_deref(), &remark.notes);
             let first = *told.entry(key).or_insert(remarks.len());
             match remarks.get_mut(first) {
@@ -293,17 +293,17 @@ impl Mistakes {
         out
     }
 
-    fn place<'a>(&'a self, mistake: &'a Mistake) -> Place<'a> {
+    fn place<'a>(&'a self, mistake: &'a Mistake) -> ShownPlace<'a> {
         if let Some(line) = &mistake.line {
-            let Line { path, number, text } = &**line;
+            let FileLine { path, number, text } = &**line;
             let column = text.chars().take_while(|c| c.is_whitespace()).count() + 1;
             let marked = text.trim().chars().count().max(1);
-            return Place { name: path, line: *number as usize, column, marked, text };
+            return ShownPlace { name: path, line: *number as usize, column, marked, text };
         }
         self.text_place(mistake.span)
     }
 
-    fn text_place(&self, span: Span) -> Place<'_> {
+    fn text_place(&self, span: Span) -> ShownPlace<'_> {
         let (name, text, first_line) = match span.source {
             0 => (&*self.path, &*self.text, 1),
             n => match (n as usize).checked_sub(self.overrides.len() + 1) {
@@ -315,7 +315,7 @@ impl Mistakes {
         let end = text.floor_char_boundary((span.end as usize).max(start));
         let line_start = text[..start].rfind('\n').map_or(0, |i| i + 1);
         let line_end = text[start..].find('\n').map_or(text.len(), |i| start + i);
-        Place {
+        ShownPlace {
             name,
             line: first_line + text[..start].matches('\n').count(),
             column: text[line_start..start].chars().count() + 1,
@@ -325,7 +325,7 @@ impl Mistakes {
     }
 
     fn render(&self, severity: &str, mistake: &Mistake, out: &mut String) {
-        let Place { name, line, column, marked, text } = self.place(mistake);
+        let ShownPlace { name, line, column, marked, text } = self.place(mistake);
         // A very long line is shown from a little before the mistake on.
         let skip = if column + marked > LINE_MAX { column.saturating_sub(20) } else { 0 };
         let clean = |c: char| if c.is_control() { ' ' } else { c };

@@ -10,16 +10,16 @@ pub use super::types::Span;
 
 /// A value and where it stands.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub struct Item {
     /// Where.
     pub span: Span,
     /// What.
-    pub value: Value,
+    pub value: Toml,
 }
 
 /// A TOML value. Numbers stay text where that is all anybody needs.
 #[derive(Clone, Debug)]
-pub enum Value {
+pub enum Toml {
     /// A string.
     Text(String),
     /// An integer, if it fits 64 bits.
@@ -29,7 +29,7 @@ pub enum Value {
     /// A switch.
     Switch(bool),
     /// A list.
-    List(Vec<Node>),
+    List(Vec<Item>),
     /// A table.
     Table(Table),
 }
@@ -49,41 +49,41 @@ pub struct Entry {
     /// Where the key stands.
     pub key_span: Span,
     /// Its value.
-    pub node: Node,
+    pub node: Item,
 }
 
 static EMPTY: Table = Table { entries: Vec::new() };
 
-impl Node {
+impl Item {
     /// The table; an empty one for any other value.
     pub fn keys(&self) -> &Table {
         self.table().unwrap_or(&EMPTY)
     }
     /// The value of the one key that may also stand alone, in place of its table.
-    pub fn or_key(&self, key: &str) -> Option<&Node> {
+    pub fn or_key(&self, key: &str) -> Option<&Item> {
         self.table().map_or(Some(self), |table| table.get(key))
     }
     /// The text, if it is one.
     pub fn text(&self) -> Option<&str> {
-        if let Value::Text(text) = &self.value { Some(text) } else { None }
+        if let Toml::Text(text) = &self.value { Some(text) } else { None }
     }
     /// The table, if it is one.
     pub fn table(&self) -> Option<&Table> {
-        if let Value::Table(table) = &self.value { Some(table) } else { None }
+        if let Toml::Table(table) = &self.value { Some(table) } else { None }
     }
     /// The list, or the one value as a list of one.
-    pub fn items(&self) -> &[Node] {
-        if let Value::List(items) = &self.value { items } else { std::slice::from_ref(self) }
+    pub fn items(&self) -> &[Item] {
+        if let Toml::List(items) = &self.value { items } else { std::slice::from_ref(self) }
     }
     /// What it is, in words.
     pub fn type_name(&self) -> &'static str {
         match &self.value {
-            Value::Text(_) => "a text",
-            Value::Integer(_) => "a number",
-            Value::Other(name) => name,
-            Value::Switch(_) => "a switch (true or false)",
-            Value::List(_) => "a list",
-            Value::Table(_) => "a table",
+            Toml::Text(_) => "a text",
+            Toml::Integer(_) => "a number",
+            Toml::Other(name) => name,
+            Toml::Switch(_) => "a switch (true or false)",
+            Toml::List(_) => "a list",
+            Toml::Table(_) => "a table",
         }
     }
 }
@@ -113,10 +113,10 @@ pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
 }
 
 /// A value as an override writes it: a text without its quotes where that means the same.
-pub fn bare_value(node: &Node) -> String {
+pub fn bare_value(node: &Item) -> String {
     match &node.value {
-        Value::Text(text)
-            if matches!(&override_value(0, 0, text).value, Value::Text(same) if same == text)
+        Toml::Text(text)
+            if matches!(&override_value(0, 0, text).value, Toml::Text(same) if same == text)
                 && !text.contains([',', '"', '[', '{']) =>
         {
             text.clone()
@@ -126,18 +126,18 @@ pub fn bare_value(node: &Node) -> String {
 }
 
 /// How a value is written in TOML, on one line.
-pub fn write_value(node: &Node) -> String {
+pub fn write_value(node: &Item) -> String {
     match &node.value {
-        Value::Text(text) => format!("{:?}", text),
-        Value::Integer(Some(n)) => n.to_string(),
-        Value::Integer(None) => "?".to_string(),
-        Value::Other(name) => (*name).to_string(),
-        Value::Switch(on) => on.to_string(),
-        Value::List(items) => {
+        Toml::Text(text) => format!("{:?}", text),
+        Toml::Integer(Some(n)) => n.to_string(),
+        Toml::Integer(None) => "?".to_string(),
+        Toml::Other(name) => (*name).to_string(),
+        Toml::Switch(on) => on.to_string(),
+        Toml::List(items) => {
             let items: Vec<String> = items.iter().map(write_value).collect();
             format!("[{}]", items.join(", "))
         }
-        Value::Table(table) => {
+        Toml::Table(table) => {
             let entries: Vec<String> = table
                 .entries
                 .iter()
@@ -149,13 +149,13 @@ pub fn write_value(node: &Node) -> String {
 }
 
 /// The value of an override, which begins at `offset` of the n-th.
-pub fn override_value(n: u32, offset: usize, value: &str) -> Node {
+pub fn override_value(n: u32, offset: usize, value: &str) -> Item {
     let whole = span_of(n, offset..offset + value.len());
     // A bare word is a text: --set link.wan.delay=30ms needs no quotes.
     let place = |range: Range<usize>| span_of(n, offset + range.start..offset + range.end);
     let parsed = DeValue::parse(value).ok().map(|parsed| convert(&place, &parsed).value);
-    let parsed = parsed.filter(|parsed| !matches!(parsed, Value::Other(_)));
-    Node { span: whole, value: parsed.unwrap_or_else(|| Value::Text(value.to_string())) }
+    let parsed = parsed.filter(|parsed| !matches!(parsed, Toml::Other(_)));
+    Item { span: whole, value: parsed.unwrap_or_else(|| Toml::Text(value.to_string())) }
 }
 
 /// A stretch of the n-th override, or of the file for 0.
@@ -164,20 +164,20 @@ pub fn span_of(source: u32, range: Range<usize>) -> Span {
     Span { source, start: clip(range.start), end: clip(range.end) }
 }
 
-fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) -> Node {
+fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) -> Item {
     let value = match read.get_ref() {
-        DeValue::String(text) => Value::Text(text.to_string()),
+        DeValue::String(text) => Toml::Text(text.to_string()),
         DeValue::Integer(n) => {
             let digits = n.as_str().replace('_', "");
-            Value::Integer(i64::from_str_radix(&digits, n.radix()).ok())
+            Toml::Integer(i64::from_str_radix(&digits, n.radix()).ok())
         }
-        DeValue::Float(_) => Value::Other("a decimal number"),
-        DeValue::Boolean(on) => Value::Switch(*on),
-        DeValue::Datetime(_) => Value::Other("a date"),
-        DeValue::Array(items) => Value::List(items.iter().map(|i| convert(place, i)).collect()),
-        DeValue::Table(table) => Value::Table(convert_table(place, table)),
+        DeValue::Float(_) => Toml::Other("a decimal number"),
+        DeValue::Boolean(on) => Toml::Switch(*on),
+        DeValue::Datetime(_) => Toml::Other("a date"),
+        DeValue::Array(items) => Toml::List(items.iter().map(|i| convert(place, i)).collect()),
+        DeValue::Table(table) => Toml::Table(convert_table(place, table)),
     };
-    Node { span: place(read.span()), value }
+    Item { span: place(read.span()), value }
 }
 
 fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> Table {
@@ -200,7 +200,7 @@ impl Table {
     }
     /// The table below a key; an empty one if there is none.
     pub(crate) fn inner(&self, key: &str) -> &Table {
-        self.get(key).map_or(&EMPTY, Node::keys)
+        self.get(key).map_or(&EMPTY, Item::keys)
     }
     /// Where the value of a key stands.
     pub(crate) fn span(&self, key: &str) -> Span {
@@ -215,9 +215,9 @@ impl Table {
         self.entries.first().map(|entry| entry.key_span).unwrap_or_default()
     }
     /// The value of a key, to be changed; if it is not there, it comes at `span` as `new`.
-    pub(super) fn or_insert(&mut self, key: &str, span: Span, new: Value) -> &mut Node {
+    pub(super) fn or_insert(&mut self, key: &str, span: Span, new: Toml) -> &mut Item {
         let place = self.entries.iter().position(|entry| entry.key == key).unwrap_or_else(|| {
-            let node = Node { span, value: new };
+            let node = Item { span, value: new };
             self.entries.push(Entry { key: key.to_string(), key_span: span, node });
             self.entries.len() - 1
         });
@@ -228,7 +228,7 @@ impl Table {
         self.switch(key) == Some(true)
     }
     /// The value of a key.
-    pub fn get(&self, key: &str) -> Option<&Node> {
+    pub fn get(&self, key: &str) -> Option<&Item> {
         self.entries.iter().find(|e| e.key == key).map(|e| &e.node)
     }
     /// A text turned into a value; absent if it is not there or not valid.
@@ -239,21 +239,21 @@ impl Table {
     pub(crate) fn optional<T>(
         &self,
         key: &str,
-        read: impl FnOnce(&Node) -> Option<T>,
+        read: impl FnOnce(&Item) -> Option<T>,
     ) -> Option<Option<T>> {
         self.get(key).map_or(Some(None), |node| read(node).map(Some))
     }
     /// A whole number.
     pub(crate) fn count(&self, key: &str) -> Option<u64> {
         match self.get(key)?.value {
-            Value::Integer(Some(n)) => u64::try_from(n).ok(),
+            Toml::Integer(Some(n)) => u64::try_from(n).ok(),
             _ => None,
         }
     }
     /// A switch.
     pub(crate) fn switch(&self, key: &str) -> Option<bool> {
         match self.get(key)?.value {
-            Value::Switch(on) => Some(on),
+            Toml::Switch(on) => Some(on),
             _ => None,
         }
     }
@@ -262,12 +262,12 @@ impl Table {
         self.get(key)?.text()
     }
     /// The items of a list, or the one value; nothing if it is not there.
-    pub(crate) fn items(&self, key: &str) -> &[Node] {
-        self.get(key).map_or(&[], Node::items)
+    pub(crate) fn items(&self, key: &str) -> &[Item] {
+        self.get(key).map_or(&[], Item::items)
     }
 }
 
 /// A node that is not in the file but stands for a part of one that is.
-pub(crate) fn text_node(text: &str, span: Span) -> Node {
-    Node { span, value: Value::Text(text.to_string()) }
+pub(crate) fn text_node(text: &str, span: Span) -> Item {
+    Item { span, value: Toml::Text(text.to_string()) }
 }

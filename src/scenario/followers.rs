@@ -7,7 +7,7 @@
 
 use super::check::meant_key;
 use super::diagnose::{Basis, Mistake, Mistakes, nearest};
-use super::document::{Entry, Node, Span, Table, Value};
+use super::document::{Entry, Item, Span, Table, Toml};
 use super::expand::matches;
 use super::grammar::{Kind, Spec};
 use super::language::SCENARIO;
@@ -45,14 +45,14 @@ struct Thing<'a> {
 }
 
 /// A key of a table; none stands for the table itself.
-type Slot = (usize, Option<usize>);
+type TableSlot = (usize, Option<usize>);
 
 /// A key or value.
 struct Token<'a> {
     span: Span,
     thing: Option<usize>,
     text: Option<&'a str>,
-    slot: Slot,
+    slot: TableSlot,
     /// The table that is its value.
     below: Option<usize>,
 }
@@ -62,9 +62,9 @@ struct Outline<'a> {
     things: Vec<Thing<'a>>,
     places: Vec<Token<'a>>,
     /// The texts of each table without those of the tables in it, and where it stands.
-    tables: Vec<(Vec<&'a str>, Option<Slot>)>,
+    tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
     /// Keys with a mistake.
-    faulty: BTreeSet<Slot>,
+    faulty: BTreeSet<TableSlot>,
     /// Keys of the language below which stand things with names, such as a host's services.
     with_parts: Vec<&'static str>,
     /// Those below which other things are named by keys, such as the subnets of a host's adapters.
@@ -141,10 +141,10 @@ impl<'a> Outline<'a> {
             let sort = sort.or_else(|| setups().find_map(|setup| setup.sort_of(key?)));
             let from = file.things.len();
             match (&entry.node.value, sort) {
-                (Value::Table(named), Some(sort)) => {
+                (Toml::Table(named), Some(sort)) => {
                     named.entries.iter().for_each(|entry| file.named(sort, entry, None, None));
                 }
-                (Value::List(items), Some(sort)) => {
+                (Toml::List(items), Some(sort)) => {
                     for node in items {
                         let names =
                             node.table().map_or(Vec::new(), |table| labels(&entry.key, table));
@@ -183,7 +183,13 @@ impl<'a> Outline<'a> {
     }
 
     /// Something with a name, and everything in it.
-    fn named(&mut self, sort: Sort, entry: &'a Entry, inside: Option<usize>, slot: Option<Slot>) {
+    fn named(
+        &mut self,
+        sort: Sort,
+        entry: &'a Entry,
+        inside: Option<usize>,
+        slot: Option<TableSlot>,
+    ) {
         let mut names = vec![entry.key.clone()];
         let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
         names.extend(others.into_iter().flatten().map(str::to_string));
@@ -197,7 +203,7 @@ impl<'a> Outline<'a> {
     }
 
     /// A table of one key around something with a name: its neighbours do not concern it.
-    fn shell(&mut self, around: Option<Slot>) -> Slot {
+    fn shell(&mut self, around: Option<TableSlot>) -> TableSlot {
         self.tables.push((Vec::new(), around));
         (self.tables.len() - 1, Some(0))
     }
@@ -206,12 +212,12 @@ impl<'a> Outline<'a> {
         &mut self,
         sort: Sort,
         names: Vec<String>,
-        node: &'a Node,
+        node: &'a Item,
         inside: Option<usize>,
     ) -> usize {
         let mut stands_on = Vec::new();
         for entry in node.table().map_or(&[][..], |table| &table.entries) {
-            stands_on.extend(entry.node.items().iter().filter_map(Node::text));
+            stands_on.extend(entry.node.items().iter().filter_map(Item::text));
             if let Some(inner) = entry.node.table()
                 && self.with_references.contains(&&*entry.key)
             {
@@ -222,12 +228,12 @@ impl<'a> Outline<'a> {
         self.things.len() - 1
     }
 
-    fn walk(&mut self, node: &'a Node, thing: Option<usize>, slot: Slot) {
+    fn walk(&mut self, node: &'a Item, thing: Option<usize>, slot: TableSlot) {
         self.places.push(Token { span: node.span, thing, text: node.text(), slot, below: None });
         match &node.value {
-            Value::Text(text) => self.tables[slot.0].0.push(text),
-            Value::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
-            Value::Table(inner) => {
+            Toml::Text(text) => self.tables[slot.0].0.push(text),
+            Toml::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
+            Toml::Table(inner) => {
                 let table = self.tables.len();
                 self.tables.push((Vec::new(), Some(slot)));
                 for (key, entry) in inner.entries.iter().enumerate() {
@@ -290,7 +296,7 @@ impl<'a> Outline<'a> {
     }
 
     /// Whether another key of a table around this one has a mistake, or a table lacks one.
-    fn is_beside_a_mistake(&self, slot: Slot) -> bool {
+    fn is_beside_a_mistake(&self, slot: TableSlot) -> bool {
         std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
         })

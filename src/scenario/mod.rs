@@ -62,7 +62,7 @@ pub use reference::reference;
 pub use registry_file::RegistryFile;
 pub(crate) use registry_file::{STAYS, SaidIn, Values, known_key, service_key};
 pub use schema::schema;
-pub(crate) use setup::{Explained, IdleService, IfOwn, RawWorld, ReadPass, Row, Setup, Sort};
+pub(crate) use setup::{Cells, Explained, IdleService, IfOwn, RawWorld, ReadPass, Setup, Sort};
 pub use step::StepPlan;
 pub(crate) use step::{Gone, Step};
 pub use world_plan::{

@@ -11,7 +11,7 @@ use crate::net::{Carrier, Rule, RuleEffect, RuleId};
 use crate::sim::World;
 
 /// A count at the begin and, if it is over, at the end.
-pub type Counted = Option<(u64, Option<u64>)>;
+pub type CountSpan = Option<(u64, Option<u64>)>;
 
 /// One occurrence of a fault.
 pub struct Occurrence {
@@ -28,11 +28,11 @@ pub struct Occurrence {
     /// Why it did nothing to these, in words that go behind their names.
     pub in_vain: Option<&'static str>,
     /// Packets that the network had carried; `None` if it never began.
-    pub packets: Counted,
+    pub packets: CountSpan,
     rules: Vec<RuleId>,
     broken: Vec<Carrier>,
     /// Packets that its hosts had missed, for faults that silence them.
-    missed: Counted,
+    missed: CountSpan,
     pub(super) undo: Undo,
     /// That of its fault, once it has begun.
     pub(super) label: String,

@@ -4,7 +4,7 @@
 //! The row in the table of keys and the setter come from that line. A kind that the field's type cannot hold,
 //! and a number beyond it, do not compile; neither does a list that forgets a field of its profile.
 
-use super::document::{Entry, Node, Table, Value, write_value};
+use super::document::{Entry, Item, Table, Toml, write_value};
 use super::grammar::{Key, Kind, key};
 use super::limits::{Figure, LimitValue};
 use super::types::Changed;
@@ -16,7 +16,7 @@ pub struct Parameters<P: 'static> {
     /// Their keys.
     pub keys: &'static [Key],
     /// What sets each of them, in the same order.
-    pub setters: &'static [fn(&mut P, &Node) -> Option<()>],
+    pub setters: &'static [fn(&mut P, &Item) -> Option<()>],
 }
 
 impl<P> Parameters<P> {
@@ -30,7 +30,7 @@ impl<P> Parameters<P> {
     }
 
     /// Sets what a key stands for. Returns whether it is one of these, with a value that can be read.
-    pub fn set(&self, profile: &mut P, key: &str, node: &Node) -> bool {
+    pub fn set(&self, profile: &mut P, key: &str, node: &Item) -> bool {
         let place = self.keys.iter().position(|known| known.name == key);
         place.is_some_and(|place| self.setters[place](profile, node).is_some())
     }
@@ -41,7 +41,7 @@ pub trait Setting: Sized {
     /// How its values are written.
     const WRITTEN: Written;
     /// The value, unless the check of shapes has already complained about it.
-    fn read(node: &Node) -> Option<Self>;
+    fn read(node: &Item) -> Option<Self>;
 }
 
 /// How the values of a type are written.
@@ -57,7 +57,7 @@ pub enum Written {
 }
 
 /// Sets a field, or a part of one, to the value that is read.
-pub fn put<P, T: Setting>(profile: &mut P, node: &Node, place: fn(&mut P) -> &mut T) -> Option<()> {
+pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mut T) -> Option<()> {
     let value = T::read(node)?;
     *place(profile) = value;
     Some(())
@@ -84,14 +84,14 @@ pub const fn row<P, T: Setting>(
 
 impl Setting for bool {
     const WRITTEN: Written = Written::Switch;
-    fn read(node: &Node) -> Option<bool> {
-        if let Value::Switch(on) = node.value { Some(on) } else { None }
+    fn read(node: &Item) -> Option<bool> {
+        if let Toml::Switch(on) = node.value { Some(on) } else { None }
     }
 }
 
 impl Setting for SimDuration {
     const WRITTEN: Written = Written::Time;
-    fn read(node: &Node) -> Option<SimDuration> {
+    fn read(node: &Item) -> Option<SimDuration> {
         values::duration(node.text()?).ok()
     }
 }
@@ -99,14 +99,14 @@ impl Setting for SimDuration {
 /// What is there unless nothing is said.
 impl Setting for Option<SimDuration> {
     const WRITTEN: Written = Written::Time;
-    fn read(node: &Node) -> Option<Self> {
+    fn read(node: &Item) -> Option<Self> {
         SimDuration::read(node).map(Some)
     }
 }
 
 impl Setting for LimitValue {
     const WRITTEN: Written = Written::Only(Kind::Limit);
-    fn read(node: &Node) -> Option<LimitValue> {
+    fn read(node: &Item) -> Option<LimitValue> {
         node.text().map_or_else(|| u64::read(node).map(Self::Count), |t| values::limit(t).ok())
     }
 }
@@ -116,9 +116,9 @@ macro_rules! numbers {
     ($($type:ty)*) => { $(
         impl Setting for $type {
             const WRITTEN: Written = Written::Number(<$type>::MAX as u64);
-            fn read(node: &Node) -> Option<$type> {
+            fn read(node: &Item) -> Option<$type> {
                 let number = match &node.value {
-                    Value::Integer(number) => u64::try_from((*number)?).ok()?,
+                    Toml::Integer(number) => u64::try_from((*number)?).ok()?,
                     _ => values::size(node.text()?).ok()?,
                 };
                 Some(<$type>::try_from(number).unwrap_or(<$type>::MAX))
@@ -140,7 +140,7 @@ pub trait Worded: Copy + PartialEq + 'static {
 
 impl<T: Worded> Setting for T {
     const WRITTEN: Written = Written::Only(T::KIND);
-    fn read(node: &Node) -> Option<T> {
+    fn read(node: &Item) -> Option<T> {
         T::WORDS.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
     }
 }

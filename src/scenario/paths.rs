@@ -1,12 +1,12 @@
 //! Paths into a document, `link.wan.delay`: what stands there is set, or taken out.
 
 use super::diagnose::Mistake;
-use super::document::{Node, Span, Table, Value, span_of};
+use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 
 /// A part of a path, and where it stands.
-type Segment = (String, Span);
+type PathSegment = (String, Span);
 
 /// The two sides of `path=value`, which stands at `span`.
 pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
@@ -18,7 +18,7 @@ pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
 ///
 /// # Errors
 /// The path leads nowhere; the document may be half changed then.
-pub fn put(root: &mut Table, path: &str, span: Span, node: Node) -> Result<(), Mistake> {
+pub fn put(root: &mut Table, path: &str, span: Span, node: Item) -> Result<(), Mistake> {
     set(root, &path_at(path, span), node)
 }
 
@@ -34,13 +34,13 @@ pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Mistake> {
 
 /// Closes the gaps that [`take`] left in lists.
 pub fn sweep_out(root: &mut Table) {
-    fn inside(node: &mut Node) {
+    fn inside(node: &mut Item) {
         match &mut node.value {
-            Value::List(items) => {
-                items.retain(|item| !matches!(item.value, Value::Other(GAP)));
+            Toml::List(items) => {
+                items.retain(|item| !matches!(item.value, Toml::Other(GAP)));
                 items.iter_mut().for_each(inside);
             }
-            Value::Table(table) => sweep_out(table),
+            Toml::Table(table) => sweep_out(table),
             _ => {}
         }
     }
@@ -50,7 +50,7 @@ pub fn sweep_out(root: &mut Table) {
 /// What stands where an entry of a list was taken out.
 const GAP: &str = "a gap";
 
-fn take_from(table: &mut Table, path: &[Segment]) -> Result<(), Mistake> {
+fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Mistake> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
         return Err(not_in(
@@ -64,7 +64,7 @@ fn take_from(table: &mut Table, path: &[Segment]) -> Result<(), Mistake> {
         return Ok(());
     }
     match through_lists(&mut table.entries[i].node, rest)? {
-        (item, []) => item.value = Value::Other(GAP),
+        (item, []) => item.value = Toml::Other(GAP),
         (node, rest) => take_from(table_above(node, &rest[0])?, rest)?,
     }
     Ok(())
@@ -72,11 +72,11 @@ fn take_from(table: &mut Table, path: &[Segment]) -> Result<(), Mistake> {
 
 /// Follows a path as long as it leads through lists: where it has come to, and what is left of it.
 fn through_lists<'n, 'p>(
-    node: &'n mut Node,
-    path: &'p [Segment],
-) -> Result<(&'n mut Node, &'p [Segment]), Mistake> {
+    node: &'n mut Item,
+    path: &'p [PathSegment],
+) -> Result<(&'n mut Item, &'p [PathSegment]), Mistake> {
     match (node, path) {
-        (Node { value: Value::List(items), .. }, [(key, span), rest @ ..]) => {
+        (Item { value: Toml::List(items), .. }, [(key, span), rest @ ..]) => {
             let i = entry_of(items, key, *span)?;
             through_lists(&mut items[i], rest)
         }
@@ -84,9 +84,12 @@ fn through_lists<'n, 'p>(
     }
 }
 
-fn table_above<'n>(node: &'n mut Node, (key, span): &Segment) -> Result<&'n mut Table, Mistake> {
+fn table_above<'n>(
+    node: &'n mut Item,
+    (key, span): &PathSegment,
+) -> Result<&'n mut Table, Mistake> {
     let message = format!("`{key}` lies below {}, not below a table", node.type_name());
-    let Value::Table(table) = &mut node.value else { return Err(Mistake::new(*span, message)) };
+    let Toml::Table(table) = &mut node.value else { return Err(Mistake::new(*span, message)) };
     Ok(table)
 }
 
@@ -94,12 +97,12 @@ fn not_in(table: &Table, key: &str, mistake: Mistake) -> Mistake {
     mistake.among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
 }
 
-fn path_at(path: &str, span: Span) -> Vec<Segment> {
+fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
     split_path(0, path).into_iter().map(|(s, _)| (s, span)).collect()
 }
 
 /// Splits `host."desk-{1..9}".on` at its dots outside quotes.
-pub fn split_path(n: u32, path: &str) -> Vec<Segment> {
+pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
     for (i, c) in path.char_indices() {
@@ -120,24 +123,24 @@ pub fn split_path(n: u32, path: &str) -> Vec<Segment> {
 const LABELLED: [&str; 2] = ["fault", "step"];
 
 /// Adds a whole entry under a label that no entry of its list has; `node` comes back if it is none.
-fn add_labelled(root: &mut Table, path: &[Segment], mut node: Node) -> Result<(), Node> {
+fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Result<(), Item> {
     let [(list, list_span), (label, span)] = path else { return Err(node) };
-    let Value::Table(entry) = &mut node.value else { return Err(node) };
+    let Toml::Table(entry) = &mut node.value else { return Err(node) };
     if !LABELLED.contains(&list.as_str()) || label.parse::<usize>().is_ok() {
         return Err(node);
     }
-    let list = root.or_insert(list, *list_span, Value::List(Vec::new()));
-    let Value::List(items) = &mut list.value else { return Err(node) };
+    let list = root.or_insert(list, *list_span, Toml::List(Vec::new()));
+    let Toml::List(items) = &mut list.value else { return Err(node) };
     if entry_of(items, label, *span).is_ok() {
         return Err(node);
     }
-    entry.or_insert("label", *span, Value::Text(label.clone()));
+    entry.or_insert("label", *span, Toml::Text(label.clone()));
     items.push(node);
     Ok(())
 }
 
 /// Sets the value at a path whose parts are known with their places.
-pub fn set(root: &mut Table, path: &[Segment], node: Node) -> Result<(), Mistake> {
+pub fn set(root: &mut Table, path: &[PathSegment], node: Item) -> Result<(), Mistake> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     // Entries that the file names must exist.
     let top = path.first().and_then(|(key, _)| SCENARIO.find(key));
@@ -146,7 +149,12 @@ pub fn set(root: &mut Table, path: &[Segment], node: Node) -> Result<(), Mistake
 }
 
 /// `strict` counts the leading segments that must exist already, if something follows them.
-fn set_in(table: &mut Table, path: &[Segment], node: Node, strict: usize) -> Result<(), Mistake> {
+fn set_in(
+    table: &mut Table,
+    path: &[PathSegment],
+    node: Item,
+    strict: usize,
+) -> Result<(), Mistake> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
     // The first of its kind: `host.new` may come where there was no host.
     let first = strict == 2 && rest.len() == 1;
@@ -155,25 +163,25 @@ fn set_in(table: &mut Table, path: &[Segment], node: Node, strict: usize) -> Res
         return Err(not_in(table, key, mistake));
     }
     let (target, left) =
-        through_lists(table.or_insert(key, *span, Value::Table(Table::default())), rest)?;
+        through_lists(table.or_insert(key, *span, Toml::Table(Table::default())), rest)?;
     let Some(next) = left.first() else {
         *target = node;
         return Ok(());
     };
-    if let Value::Switch(true) = target.value {
+    if let Toml::Switch(true) = target.value {
         // `wins = true` is a WINS server with nothing said about it, and something is said now.
-        target.value = Value::Table(Table::default());
+        target.value = Toml::Table(Table::default());
     }
     set_in(table_above(target, next)?, left, node, strict.saturating_sub(path.len() - left.len()))
 }
 
 /// Which entry of a list a path means: its number from 1, or its label.
-fn entry_of(items: &[Node], key: &str, span: Span) -> Result<usize, Mistake> {
+fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Mistake> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
-    let labelled = |n: &Node| {
+    let labelled = |n: &Item| {
         let label = n.table().and_then(|t| t.get("label").or_else(|| t.get("name")));
-        label.and_then(Node::text) == Some(key)
+        label.and_then(Item::text) == Some(key)
     };
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));
     found.ok_or_else(|| {

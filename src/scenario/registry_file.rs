@@ -1,6 +1,6 @@
 //! What a scenario writes into registries, and where it says so.
 
-use super::document::Node;
+use super::document::Item;
 use super::types::HostRef;
 use crate::registry::services::SERVICES;
 use crate::registry::{KeyPath, RegFile, Registry};
@@ -31,7 +31,7 @@ pub enum SaidIn<'a> {
     /// The files of a host.
     Host(HostRef),
     /// A step, with the value that says what is written, and the file if it is one.
-    Step(&'a Node, Option<&'a RegistryFile>),
+    Step(&'a Item, Option<&'a RegistryFile>),
 }
 
 /// Values of a registry as a scenario gives them.

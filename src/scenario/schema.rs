@@ -22,7 +22,7 @@ const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
 /// assert!(schema.contains("\"https://json-schema.org/draft/2020-12/schema\""));
 /// ```
 pub fn schema() -> String {
-    let mut tables = Tables::default();
+    let mut tables = SchemaTables::default();
     let Value::Object(mut root) = tables.table(&SCENARIO) else {
         unreachable!("tables are objects")
     };
@@ -36,11 +36,11 @@ pub fn schema() -> String {
 
 /// Tables written so far, by the name they have under `$defs`.
 #[derive(Default)]
-struct Tables {
+struct SchemaTables {
     done: Map<String, Value>,
 }
 
-impl Tables {
+impl SchemaTables {
     /// A reference to a table, which is written the first time it is met.
     fn reference(&mut self, spec: &Spec) -> Value {
         let name = def_name(spec);

@@ -144,7 +144,7 @@ pub enum Sort {
 }
 
 /// The cells of one row. The last one is wrapped; a line break in it begins a new line there.
-pub type Row = Vec<String>;
+pub type Cells = Vec<String>;
 
 /// What protocols say in an explained plan.
 #[derive(Default)]
@@ -152,11 +152,11 @@ pub struct Explained {
     /// Whether the bytes of some name depend on the code page.
     pub needs_code_page: bool,
     /// Sections that come before the hosts, by title. Hosts that are set apart are told here.
-    pub before_hosts: Vec<(&'static str, Vec<Row>)>,
+    pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
     /// Lines about the other hosts.
     pub of_hosts: BTreeMap<GroupRef, Vec<String>>,
     /// Sections that come behind them.
-    pub behind_hosts: Vec<(&'static str, Vec<Row>)>,
+    pub behind_hosts: Vec<(&'static str, Vec<Cells>)>,
 }
 
 /// A world that is being built: the network is there, and all hosts, switched off.

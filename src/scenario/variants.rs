@@ -3,7 +3,7 @@
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{Node, Span, Table, override_value};
+use super::document::{Item, Span, Table, override_value};
 use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
@@ -82,7 +82,7 @@ pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadF
         let (check, before) = (Check::of(&changed, start, out, read_file), out.len());
         for (text, span) in list.items().iter().filter_map(|item| Some((item.text()?, item.span))) {
             let done = sides(text, span).and_then(|(path, value)| {
-                put(&mut changed, path, span, Node { span, ..override_value(0, 0, value) })
+                put(&mut changed, path, span, Item { span, ..override_value(0, 0, value) })
             });
             done.unwrap_or_else(|mistake| out.add(mistake));
         }

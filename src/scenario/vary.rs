@@ -6,7 +6,7 @@
 //! whole file is checked again. What goes wrong only then is a mistake of that value, reported there.
 
 use super::diagnose::{Mistake, Mistakes, nearest};
-use super::document::{Entry, Node, Span, Table, Value, bare_value, span_of, write_value};
+use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
 use super::language::SCENARIO;
 use super::paths::{put, sweep_out, take};
 use super::types::{VaryPlan, VaryValue};
@@ -42,7 +42,7 @@ pub struct Variant {
     /// What is taken out, before anything is set.
     removed: Vec<(String, Span)>,
     /// What is set.
-    set: Vec<(String, Span, Node)>,
+    set: Vec<(String, Span, Item)>,
 }
 
 impl Axis {
@@ -70,20 +70,20 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
     for entry in &table.entries {
         let (name, span) = (&entry.key, entry.key_span);
         let variants: Vec<Variant> = match &entry.node.value {
-            Value::List(items) => {
+            Toml::List(items) => {
                 if items.is_empty() {
                     out.add(Mistake::new(entry.node.span, "the list of values is empty"));
                 }
                 let all = items.iter().enumerate();
                 all.map(|(i, node)| one_value(name, span, i, node)).collect()
             }
-            Value::Table(_) if SCENARIO.find(name).is_some() => {
+            Toml::Table(_) if SCENARIO.find(name).is_some() => {
                 let message = format!("`{name}` is a table of the scenario itself");
                 let hint = "put a path in quotes: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
                 out.refuse(span, message, hint);
                 continue;
             }
-            Value::Table(alternatives) => {
+            Toml::Table(alternatives) => {
                 if alternatives.entries.is_empty() {
                     out.add(Mistake::new(entry.node.span, format!("`{name}` has no alternatives")));
                 }
@@ -126,7 +126,7 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
     axes
 }
 
-fn one_value(path: &str, path_span: Span, index: usize, node: &Node) -> Variant {
+fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant {
     let value = bare_value(node);
     Variant {
         pick: format!("{path}={value}"),
@@ -142,7 +142,7 @@ fn alternative(
     axis: &str,
     name: &str,
     span: Span,
-    node: &Node,
+    node: &Item,
     out: &mut Mistakes,
 ) -> Option<Variant> {
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
@@ -183,7 +183,7 @@ fn alternative(
 impl Variant {
     /// A mistake that this variant makes, told where a reader looks for it.
     pub fn place(&self, mistake: Mistake) -> Mistake {
-        let own = |(_, path, node): &(String, Span, Node)| {
+        let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is one mistake, not one for each value.
             let within = node.span.start..node.span.end;
             *path == mistake.span
@@ -242,7 +242,7 @@ pub fn choose(
         return Some(choose_small(root, span));
     }
     let axis = path.strip_prefix("vary.")?;
-    let known = root.get("vary").and_then(Node::table);
+    let known = root.get("vary").and_then(Item::table);
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
         let designs = known?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, designs.map(|entry| entry.key.as_str()))?;
@@ -274,28 +274,28 @@ pub fn apply_vary(
     root: &mut Table,
     name: &str,
     span: Span,
-    values: Vec<Node>,
+    values: Vec<Item>,
 ) -> Result<(), Mistake> {
     let mut ignored = Mistakes::default();
     let known = axes(root, &mut ignored).into_iter().find(|a| a.name == name);
     let mut table = root.inner("vary").clone();
-    if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Node::table)) {
+    if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
         let chosen = values.iter().map(|value| {
             let wanted = bare_value(value);
             let found = all.entries.iter().find(|e| e.key == wanted).cloned();
             found.ok_or_else(|| no_alternative(&axis, &wanted, value.span))
         });
-        let chosen = Value::Table(Table { entries: chosen.collect::<Result<_, _>>()? });
-        table.or_insert(name, span, Value::List(Vec::new())).value = chosen;
+        let chosen = Toml::Table(Table { entries: chosen.collect::<Result<_, _>>()? });
+        table.or_insert(name, span, Toml::List(Vec::new())).value = chosen;
     } else {
-        let node = Node { span, value: Value::List(values) };
+        let node = Item { span, value: Toml::List(values) };
         let entry = Entry { key: name.to_string(), key_span: span, node };
         match table.entries.iter_mut().find(|e| e.key == name) {
             Some(old) => *old = entry,
             None => table.entries.push(entry),
         }
     }
-    root.or_insert("vary", span, Value::Table(Table::default())).value = Value::Table(table);
+    root.or_insert("vary", span, Toml::Table(Table::default())).value = Toml::Table(table);
     Ok(())
 }
 
@@ -306,7 +306,7 @@ pub fn pin(root: &mut Table, path: &str) {
 
 fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
     if let Some(entry) = root.entries.iter_mut().find(|entry| entry.key == "vary")
-        && let Value::Table(table) = &mut entry.node.value
+        && let Toml::Table(table) = &mut entry.node.value
     {
         table.entries.retain(stays);
     }

@@ -15,15 +15,15 @@ const TOLERANCE_NS: u64 = 1_000_000;
 
 /// Both clocks.
 #[derive(Debug)]
-pub(super) struct Clock {
+pub(super) struct RealClock {
     started: Instant,
     /// Wall time of the start, as reckoned now.
     epoch_ns: u64,
 }
 
-impl Clock {
-    pub(super) fn start() -> Clock {
-        let mut clock = Clock { started: Instant::now(), epoch_ns: 0 };
+impl RealClock {
+    pub(super) fn start() -> RealClock {
+        let mut clock = RealClock { started: Instant::now(), epoch_ns: 0 };
         clock.now();
         clock
     }

@@ -8,7 +8,7 @@
 use super::restore::sync_names;
 use super::store_file::{StoreFile, backup_part};
 use crate::base::Outbox;
-use crate::wins::{Backup, Checkpoint, StoreError, StoreOp, WinsOutput, WinsStore};
+use crate::wins::{Backup, StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 use mio::Waker;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,10 +17,10 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender, TryRecvError, channel, sync_
 use std::thread::{Builder, JoinHandle};
 
 /// Store operations of one commit, with their bytes.
-pub(super) type Group = Outbox<WinsOutput>;
+pub(super) type CommitBatch = Outbox<WinsOutput>;
 
 /// What one commit came to; whether it was followed by the beginning of a checkpoint.
-pub(super) type Outcome = Result<bool, StoreError>;
+pub(super) type CommitOutcome = Result<bool, StoreError>;
 
 /// Operations that may be committed while a checkpoint runs: their changes stay in memory until the next
 /// one. A disk that cannot keep up slows the server down here.
@@ -29,7 +29,7 @@ const OPERATIONS_MAX: usize = 2_000_000;
 /// What the thread is asked for.
 #[derive(Debug)]
 enum Order {
-    Commit(Group),
+    Commit(CommitBatch),
     /// Copy what is committed into this file.
     Backup(PathBuf),
 }
@@ -41,22 +41,22 @@ pub(super) type BackedUp = Result<usize, String>;
 #[derive(Debug)]
 pub(super) struct Committer {
     work: SyncSender<Order>,
-    done: Receiver<(Group, Outcome)>,
+    done: Receiver<(CommitBatch, CommitOutcome)>,
     backed_up: Receiver<BackedUp>,
     /// Backups that were asked for and have not been told of.
     backups: usize,
     thread: JoinHandle<Result<(), StoreError>>,
     /// Gathers the next commit.
-    gathering: Group,
+    gathering: CommitBatch,
     /// Empty, to be filled next.
-    spare: Option<Group>,
+    spare: Option<CommitBatch>,
 }
 
 /// The thread's half.
 #[derive(Debug)]
-struct Writer {
+struct StoreThread {
     store: WinsStore,
-    moving: Option<Receiver<(Checkpoint, Result<(), StoreError>)>>,
+    moving: Option<Receiver<(StoreCheckpoint, Result<(), StoreError>)>>,
     /// Operations committed since the checkpoint began.
     operations: usize,
     /// The backup begun last: the next one waits for it, since both are written beside the same place.
@@ -74,7 +74,7 @@ impl Committer {
         // Two at most: one that runs when the service stops, and the last.
         let (told, backed_up) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
-            let mut writer = Writer { store, moving: None, operations: 0, copying: None };
+            let mut writer = StoreThread { store, moving: None, operations: 0, copying: None };
             while let Ok(order) = orders.recv() {
                 match order {
                     Order::Backup(path) => writer.backup(path, told.clone(), waker.clone()),
@@ -91,7 +91,7 @@ impl Committer {
             }
             writer.close()
         })?;
-        let (gathering, spare) = (Group::default(), Some(Group::default()));
+        let (gathering, spare) = (CommitBatch::default(), Some(CommitBatch::default()));
         Ok(Committer { work, done, backed_up, backups: 0, thread, gathering, spare })
     }
 
@@ -132,7 +132,7 @@ impl Committer {
     }
 
     /// The outcome of the commit under way, if it is there; waits for it if asked to.
-    pub(super) fn finished(&mut self, wait: bool) -> Option<Outcome> {
+    pub(super) fn finished(&mut self, wait: bool) -> Option<CommitOutcome> {
         Some(receive(&self.done, wait)?.and_then(|(group, outcome)| {
             self.spare = Some(group);
             outcome
@@ -149,8 +149,8 @@ impl Committer {
     }
 }
 
-impl Writer {
-    fn commit(&mut self, group: &Group) -> Outcome {
+impl StoreThread {
+    fn commit(&mut self, group: &CommitBatch) -> CommitOutcome {
         self.store.apply_all(group);
         self.store.commit()?;
         self.operations += group.items.len();
@@ -256,7 +256,7 @@ mod tests {
         let (file, journal) = (open("db"), open("db.journal"));
         let store = WinsStore::open_journaled(file, journal, &StoreOptions::default());
         let mut store = store.expect("a database");
-        let mut changes = Group::default();
+        let mut changes = CommitBatch::default();
         for n in 1..=500 {
             let (owner, version) = (Owner(Ipv4Addr::from_bits(n)), VersionId(1));
             changes.push(WinsOutput::Store(StoreOp::OwnerMaximum { owner, version }));

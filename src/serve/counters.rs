@@ -17,7 +17,7 @@ pub struct Requests {
 
 /// Everything counted since the start.
 #[derive(Clone, Debug, Default)]
-pub struct Counters {
+pub struct LiveCounters {
     /// Registrations.
     pub registrations: Requests,
     /// Refreshes.
@@ -68,7 +68,7 @@ pub struct Counters {
     pub caught_up: BTreeMap<Owner, SimTime>,
 }
 
-impl Counters {
+impl LiveCounters {
     /// Counts what the server observed.
     pub fn observe(&mut self, observation: &Observation, now: SimTime) {
         match *observation {

@@ -33,14 +33,14 @@ const LAST_LOOK: Duration = Duration::from_millis(20);
 
 /// What the program is told.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Change {
+pub(super) struct HookCall {
     arguments: Vec<String>,
 }
 
 /// The thread that runs the program.
 #[derive(Debug)]
 pub(super) struct Hook {
-    queue: SyncSender<Change>,
+    queue: SyncSender<HookCall>,
     ended: Receiver<()>,
 }
 
@@ -58,7 +58,7 @@ impl Hook {
             let why = "it is no program: nobody may run it (chmod +x)";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }
-        let (queue, changes) = sync_channel::<Change>(QUEUE_MAX);
+        let (queue, changes) = sync_channel::<HookCall>(QUEUE_MAX);
         let (tell, ended) = sync_channel(1);
         Builder::new().name("on-change".into()).spawn(move || {
             for change in changes {
@@ -70,7 +70,7 @@ impl Hook {
     }
 
     /// Queues a change; false when it is lost.
-    pub(super) fn tell(&self, change: Change) -> bool {
+    pub(super) fn tell(&self, change: HookCall) -> bool {
         self.queue.try_send(change).is_ok()
     }
 
@@ -81,13 +81,13 @@ impl Hook {
     }
 }
 
-impl Change {
+impl HookCall {
     /// A record was stored, after its state turned so; `None` when nobody needs to know.
     pub(super) fn stored(
         record: &NameRecord,
         turned: Option<Turned>,
         wall: WallTime,
-    ) -> Option<Change> {
+    ) -> Option<HookCall> {
         let active = RecordState::Active;
         let (operation, held) = match turned {
             None if record.state == active => ("refresh", true),
@@ -104,16 +104,16 @@ impl Change {
         if held {
             arguments.extend(record.members.as_slice().iter().map(|m| m.address.to_string()));
         }
-        Some(Change { arguments })
+        Some(HookCall { arguments })
     }
 
     /// A record that was held is gone.
-    pub(super) fn deleted(name: &NetbiosName, turned: Option<Turned>) -> Option<Change> {
+    pub(super) fn deleted(name: &NetbiosName, turned: Option<Turned>) -> Option<HookCall> {
         let (before, _) = turned?;
         if before != Some(RecordState::Active) {
             return None;
         }
-        Some(Change { arguments: words("delete", safe_name(name)?, name, 0) })
+        Some(HookCall { arguments: words("delete", safe_name(name)?, name, 0) })
     }
 }
 
@@ -132,7 +132,7 @@ fn safe_name(name: &NetbiosName) -> Option<&str> {
 }
 
 /// Runs the program once and sees its end.
-fn run(program: &PathBuf, change: &Change) {
+fn run(program: &PathBuf, change: &HookCall) {
     let mut command = Command::new(program);
     command.args(&change.arguments);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -193,7 +193,7 @@ mod tests {
 
     fn told(state: RecordState, turned: Option<Turned>) -> Option<String> {
         let wall = WallTime(30_000_000_000);
-        let change = Change::stored(&record(b"FILES-1", state), turned, wall);
+        let change = HookCall::stored(&record(b"FILES-1", state), turned, wall);
         change.map(|change| change.arguments.join(" "))
     }
 
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(told(Tombstone, to(Some(Released), Tombstone)), None);
         assert_eq!(told(Tombstone, None), None);
         let name = record(b"FILES-1", Active).name;
-        let gone = |before| Change::deleted(&name, Some((Some(before), None)));
+        let gone = |before| HookCall::deleted(&name, Some((Some(before), None)));
         assert_eq!(gone(Active).unwrap().arguments.join(" "), "delete FILES-1 20 0");
         assert_eq!(gone(Released), None);
     }

@@ -9,7 +9,7 @@ use super::settings::Settings;
 use crate::base::{Now, SimDuration, Streams};
 use crate::nameserver::{Effects, NameHost};
 use crate::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
-use crate::wins::{Loaded, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer};
+use crate::wins::{LoadedStore, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer};
 use crate::wire::name_service::NodeType;
 use crate::wire::{NameError, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -92,7 +92,7 @@ pub enum HostInput<'a> {
 pub fn served_host(
     settings: &Settings,
     config: WinsConfig,
-    loaded: Loaded,
+    loaded: LoadedStore,
 ) -> Result<NameHost, NameError> {
     let streams = Streams::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));

@@ -76,7 +76,7 @@ fn settings(strict: bool) -> Settings {
 impl Bench {
     fn start(settings: &Settings) -> Bench {
         let config = settings.config().expect("good settings");
-        let host = served_host(settings, config, Loaded::default()).expect("good names");
+        let host = served_host(settings, config, LoadedStore::default()).expect("good names");
         let mut bench = Bench { host, seen: Seen::default(), time: SimTime(1) };
         bench.input(HostInput::Start);
         bench.commit();
@@ -264,7 +264,7 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
         Recorder::create(&path, &settings, &config, &file, &journal).expect("a recording");
     let mut store = WinsStore::open_journaled(file.clone(), journal, &settings.store_options())
         .expect("a store");
-    let mut host = served_host(&settings, config, Loaded::default()).expect("good names");
+    let mut host = served_host(&settings, config, LoadedStore::default()).expect("good names");
     host.keep_digest();
     let mut disk = Disk(Vec::new(), Scratch::default());
     let mut inputs: Vec<(HostInput<'_>, Vec<u8>)> = vec![(HostInput::Start, vec![])];

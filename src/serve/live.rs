@@ -5,16 +5,18 @@
 //! commit for everything the turn has changed, unless one is still being written; what gathers
 //! meanwhile goes with the next. Answers of a strict server wait in the host for their commit.
 
-use super::clock::Clock;
+use super::clock::RealClock;
 use super::commit::{Committer, try_backup_place};
-use super::counters::Counters;
+use super::counters::LiveCounters;
 use super::flood::FloodGate;
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
 use super::log::{self, EventLog, Limited};
-use super::opening::{Asked, finish_recording, is_imported, open_store, read_statics, wait_for};
+use super::opening::{
+    Signalled, finish_recording, is_imported, open_store, read_statics, wait_for,
+};
 use super::options::{LiveOptions, ServeError};
-use super::outside::Outside;
+use super::outside::LiveEffects;
 use super::record::Recorder;
 use super::settings::Settings;
 use super::sockets;
@@ -65,11 +67,11 @@ pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
 #[derive(Debug)]
 struct Live {
     host: NameHost,
-    outside: Outside,
-    clock: Clock,
+    outside: LiveEffects,
+    clock: RealClock,
     poll: Poll,
     listener: TcpListener,
-    asked: Asked,
+    asked: Signalled,
     gate: FloodGate,
     flood_log: Limited,
     stream_log: Limited,
@@ -120,9 +122,9 @@ impl Live {
         let waker = Waker::new(poll.registry(), DISK).map_err(machine("no event queue"))?;
         let committer = Committer::start(store, Arc::new(waker))
             .map_err(machine("no thread for the database"))?;
-        let mut clock = Clock::start();
+        let mut clock = RealClock::start();
         let now = clock.now();
-        let outside = Outside {
+        let outside = LiveEffects {
             socket,
             address: settings.listen,
             name_port: settings.name_port,
@@ -131,7 +133,7 @@ impl Live {
             streams: StreamTable::new(registry, FIRST_STREAM),
             committer,
             recorder,
-            counters: Counters::default(),
+            counters: LiveCounters::default(),
             events: EventLog::new(version),
             backup_due: false,
             hook,
@@ -418,7 +420,7 @@ impl Live {
     }
 
     fn show_counters(&self) {
-        let Outside { counters, streams, now, .. } = &self.outside;
+        let LiveEffects { counters, streams, now, .. } = &self.outside;
         log::counters(
             counters,
             self.served(),

@@ -1,7 +1,7 @@
 //! The log: one line an event, as text or JSON, on standard error, and never so many that the log is the
 //! flood.
 
-use super::counters::Counters;
+use super::counters::LiveCounters;
 use crate::base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
 use crate::wins::{About, WinsEvent, WinsServer, WinsVersion};
 use clap::ValueEnum;
@@ -113,7 +113,7 @@ impl EventLog {
 
 /// One line with everything counted so far, the open `streams`, and the answers `waiting` for the disk.
 pub(super) fn counters(
-    c: &Counters,
+    c: &LiveCounters,
     wins: &WinsServer,
     streams: usize,
     waiting: usize,

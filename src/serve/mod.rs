@@ -48,7 +48,7 @@ pub use live::serve;
 pub use log::{LogFormat, start as start_log};
 pub use options::{LiveOptions, ServeError};
 pub use record::{Recording, RecordingError, recording_begins};
-pub use replay::{Difference, ReplayVerdict, Replayed, replay};
+pub use replay::{ReplayDifference, ReplayVerdict, Replayed, replay};
 pub use restore::restore;
 pub use settings::{CountOrNever, Settings};
 pub use store_file::{StoreFile, backup_part, folder_of, journal_path};

@@ -23,15 +23,15 @@ const SKIPS_SHOWN: usize = 20;
 
 /// What signals asked for.
 #[derive(Debug)]
-pub(super) struct Asked {
+pub(super) struct Signalled {
     pub(super) stop: Arc<AtomicBool>,
     pub(super) counters: Arc<AtomicBool>,
     wakes: UnixStream,
 }
 
-impl Asked {
+impl Signalled {
     /// Catches SIGINT, SIGTERM and SIGUSR1. A second SIGINT ends the program at once.
-    pub(super) fn new() -> io::Result<Asked> {
+    pub(super) fn new() -> io::Result<Signalled> {
         let (wakes, sender) = std::os::unix::net::UnixStream::pair()?;
         wakes.set_nonblocking(true)?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -44,7 +44,7 @@ impl Asked {
         for signal in [SIGINT, SIGTERM, SIGUSR1] {
             signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
         }
-        Ok(Asked { stop, counters, wakes: UnixStream::from_std(wakes) })
+        Ok(Signalled { stop, counters, wakes: UnixStream::from_std(wakes) })
     }
 
     pub(super) fn clear(&mut self) {
@@ -130,9 +130,9 @@ pub(super) fn finish_recording(
 pub(super) fn wait_for(
     names: &mut UdpSocket,
     replication: &mut TcpListener,
-) -> io::Result<(Poll, Asked)> {
+) -> io::Result<(Poll, Signalled)> {
     let poll = Poll::new()?;
-    let mut asked = Asked::new()?;
+    let mut asked = Signalled::new()?;
     let registry = poll.registry();
     registry.register(names, NAMES, Interest::READABLE)?;
     registry.register(replication, REPLICATION, Interest::READABLE)?;

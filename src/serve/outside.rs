@@ -2,8 +2,8 @@
 //! whatever happens is counted and logged.
 
 use super::commit::Committer;
-use super::counters::Counters;
-use super::hook::{Change, Hook};
+use super::counters::LiveCounters;
+use super::hook::{Hook, HookCall};
 use super::input::{HostInput, feed};
 use super::log::{EventLog, Limited};
 use super::record::Recorder;
@@ -21,7 +21,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
 /// What a served host acts on.
 #[derive(Debug)]
-pub(super) struct Outside {
+pub(super) struct LiveEffects {
     pub(super) socket: UdpSocket,
     pub(super) address: Ipv4Addr,
     /// Where this server and its partners are reached.
@@ -31,7 +31,7 @@ pub(super) struct Outside {
     pub(super) streams: StreamTable,
     pub(super) committer: Committer,
     pub(super) recorder: Option<Recorder>,
-    pub(super) counters: Counters,
+    pub(super) counters: LiveCounters,
     pub(super) events: EventLog,
     /// A backup is due, as soon as everything stored so far is durable.
     pub(super) backup_due: bool,
@@ -44,7 +44,7 @@ pub(super) struct Outside {
     pub(super) now: Now,
 }
 
-impl Outside {
+impl LiveEffects {
     /// Gives an input to the host and, if there is one, to the recording.
     pub(super) fn give(&mut self, host: &mut NameHost, input: HostInput<'_>) {
         feed(host, input, self.now, self);
@@ -58,10 +58,10 @@ impl Outside {
         let change = match *op {
             StoreOp::Put { record } => NameRecord::decode(out.bytes(record))
                 .ok()
-                .and_then(|record| Change::stored(&record, turned, self.now.wall)),
+                .and_then(|record| HookCall::stored(&record, turned, self.now.wall)),
             StoreOp::Delete { key } => {
                 let name = out.bytes(key).first_chunk::<16>();
-                name.and_then(|&name| Change::deleted(&NetbiosName::from_bytes(name), turned))
+                name.and_then(|&name| HookCall::deleted(&NetbiosName::from_bytes(name), turned))
             }
             _ => None,
         };
@@ -76,7 +76,7 @@ impl Outside {
     }
 }
 
-impl Effects for Outside {
+impl Effects for LiveEffects {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }

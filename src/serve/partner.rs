@@ -10,7 +10,7 @@
 use super::ask::{AskError, duration, left_until};
 use crate::base::SimDuration;
 use crate::wire::replication::{
-    Body, FrameReader, Message, OwnerRecord, ReplicaRecord, StopReason, VERSION_MAJOR,
+    FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, StopReason, VERSION_MAJOR,
     VERSION_MINOR_W2K,
 };
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -101,11 +101,11 @@ impl Puller {
         let mut puller = Puller { pulling, socket, frames, peer_handle: 0, unasked: 0, records: 0 };
         puller.send(&Message::start_request(HANDLE, VERSION_MINOR_W2K))?;
         match puller.receive()? {
-            Body::StartResponse(start) if start.major == VERSION_MAJOR => {
+            ReplicationBody::StartResponse(start) if start.major == VERSION_MAJOR => {
                 puller.peer_handle = start.sender_handle;
                 Ok(puller)
             }
-            Body::StartResponse(start) => {
+            ReplicationBody::StartResponse(start) => {
                 let (major, minor) = (start.major, start.minor);
                 Err(puller.protocol(format!("it answers with version {major}.{minor}, not 2")))
             }
@@ -116,7 +116,7 @@ impl Puller {
     /// The owner-version map, in the order in which the server sends it.
     fn map(&mut self) -> Result<Vec<OwnerRecord>, AskError> {
         self.send(&Message::map_request(self.peer_handle))?;
-        let Body::MapResponse { owners, .. } = self.receive()? else {
+        let ReplicationBody::MapResponse { owners, .. } = self.receive()? else {
             return Err(self.protocol("it answers a map request with something else"));
         };
         if owners.len() > OWNERS_MAX {
@@ -139,7 +139,7 @@ impl Puller {
             }
             let wanted = OwnerRecord::new(owner.owner, from, upto);
             self.send(&Message::records_request(self.peer_handle, wanted))?;
-            let Body::RecordsResponse(records) = self.receive()? else {
+            let ReplicationBody::RecordsResponse(records) = self.receive()? else {
                 return Err(self.protocol("it answers a records request with something else"));
             };
             let strays = records.iter().filter(|r| !(from..=upto).contains(&r.version)).count();
@@ -183,7 +183,7 @@ impl Puller {
     }
 
     /// The next message that is meant for us.
-    fn receive(&mut self) -> Result<Body, AskError> {
+    fn receive(&mut self) -> Result<ReplicationBody, AskError> {
         let end = Instant::now() + duration(self.pulling.timeout);
         loop {
             let server = self.pulling.server;
@@ -197,11 +197,13 @@ impl Puller {
             let message = Message::decode(frame)
                 .map_err(|error| self.did(format!("sent a malformed message: {error}")))?;
             match message.body {
-                Body::Stop(reason) => {
+                ReplicationBody::Stop(reason) => {
                     let why = reason_in_words(reason);
                     return Err(self.did(format!("ended the association ({why}): {TURNED_AWAY}")));
                 }
-                Body::Notification(_) | Body::UnknownOpcode { .. } | Body::UnknownType { .. } => {}
+                ReplicationBody::Notification(_)
+                | ReplicationBody::UnknownOpcode { .. }
+                | ReplicationBody::UnknownType { .. } => {}
                 body if message.handle == HANDLE => return Ok(body),
                 _ => {}
             }

@@ -18,7 +18,7 @@
 
 mod reading;
 
-pub use reading::{Entry, Recording};
+pub use reading::{Recording, RecordingEntry};
 
 use super::input::HostInput;
 use super::settings::Settings;
@@ -60,7 +60,7 @@ const END: u8 = 0xFF;
 
 /// What a recording begins with.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Header {
+pub struct RecordingHeader {
     /// The program's version.
     pub program: String,
     /// How the machines behave.
@@ -171,7 +171,7 @@ impl Recorder {
     ) -> io::Result<Recorder> {
         let mut file = File::create(path)?;
         let (stored, journaled) = (store.digest()?, journal.digest()?);
-        let header = Header {
+        let header = RecordingHeader {
             program: env!("CARGO_PKG_VERSION").to_string(),
             settings: settings.clone(),
             config: config_digest(config),

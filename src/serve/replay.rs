@@ -5,7 +5,7 @@
 //! commits, so that the file at the end has to be the same file.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{End, Entry, Recording, RecordingError, config_digest, kind};
+use super::record::{End, Recording, RecordingEntry, RecordingError, config_digest, kind};
 use super::store_file::digest_of;
 use crate::base::{Outbox, SimTime};
 use crate::nameserver::{Effects, Scratch, Turned};
@@ -44,7 +44,7 @@ pub enum ReplayVerdict {
     /// The same answers as far as it goes: the recording was cut off, nothing is known of the database.
     CutOff,
     /// What the host did differs.
-    Differs(Difference),
+    Differs(ReplayDifference),
     /// Every answer is the same, the database is not.
     OtherStore {
         /// Its digest when it was recorded.
@@ -56,7 +56,7 @@ pub enum ReplayVerdict {
 
 /// The first input after which the host did something else.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Difference {
+pub struct ReplayDifference {
     /// Which, counted from 1.
     pub input: u64,
     /// When.
@@ -65,7 +65,7 @@ pub struct Difference {
     pub what: String,
 }
 
-impl fmt::Display for Difference {
+impl fmt::Display for ReplayDifference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "input {} at {}, {}", self.input, self.time, self.what)
     }
@@ -87,17 +87,21 @@ pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
     let mut host = served_host(&settings, config, loaded)
         .map_err(|error| RecordingError::Settings(error.to_string()))?;
     host.keep_digest();
-    let mut outside = Outside { store, sent: 0, scratch: Scratch::default() };
+    let mut outside = ReplayEffects { store, sent: 0, scratch: Scratch::default() };
     let end = loop {
         match recording.next_entry()? {
-            Entry::End(end) => break Ok(end),
-            Entry::CutOff => break Err(ReplayVerdict::CutOff),
-            Entry::Input { number, now, input, digest } => {
+            RecordingEntry::End(end) => break Ok(end),
+            RecordingEntry::CutOff => break Err(ReplayVerdict::CutOff),
+            RecordingEntry::Input { number, now, input, digest } => {
                 outside.disk(input)?;
                 feed(&mut host, input, now, &mut outside);
                 if host.digest() as u32 != digest {
                     let (time, what) = (now.time, kind(&input).1.into());
-                    break Err(ReplayVerdict::Differs(Difference { input: number, time, what }));
+                    break Err(ReplayVerdict::Differs(ReplayDifference {
+                        input: number,
+                        time,
+                        what,
+                    }));
                 }
             }
         }
@@ -111,7 +115,7 @@ pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
         Err(early) => early,
         Ok(end) if end.digest != digest => {
             let what = "everything done until the end".to_string();
-            ReplayVerdict::Differs(Difference { input: end.inputs, time, what })
+            ReplayVerdict::Differs(ReplayDifference { input: end.inputs, time, what })
         }
         Ok(End { store: recorded, .. }) if recorded != replayed => {
             ReplayVerdict::OtherStore { recorded, replayed }
@@ -123,13 +127,13 @@ pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
 
 /// The world of a replayed host: answers are counted, changes gather until the recorded commit.
 #[derive(Debug)]
-struct Outside {
+struct ReplayEffects {
     store: WinsStore,
     sent: u64,
     scratch: Scratch,
 }
 
-impl Outside {
+impl ReplayEffects {
     /// What the database's thread did before the host heard of it by this input.
     fn disk(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
@@ -145,7 +149,7 @@ impl Outside {
     }
 }
 
-impl Effects for Outside {
+impl Effects for ReplayEffects {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }

@@ -32,16 +32,16 @@ const LENGTH_LEN: usize = 4;
 
 /// Why a peer's connection was not taken.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Turned {
+pub(super) enum TurnedAway {
     TooManyOfPeer,
     TooMany,
 }
 
 /// A stream that was accepted, or the reason why it was not.
-pub(super) type Accepted = (Ipv4Addr, Result<StreamId, Turned>);
+pub(super) type Accepted = (Ipv4Addr, Result<StreamId, TurnedAway>);
 
 #[derive(Debug)]
-struct Stream {
+struct PeerStream {
     id: StreamId,
     socket: TcpStream,
     peer: Ipv4Addr,
@@ -74,7 +74,7 @@ struct Inbound {
 pub(super) struct StreamTable {
     registry: Registry,
     first_token: usize,
-    slots: Vec<Option<Stream>>,
+    slots: Vec<Option<PeerStream>>,
     by_id: BTreeMap<StreamId, usize>,
     accepted: u32,
     /// What became of streams without the host's doing, since the loop last looked.
@@ -124,18 +124,18 @@ impl StreamTable {
         };
         let SocketAddr::V4(from) = from else { return None };
         let peer = *from.ip();
-        let of_peer = |stream: &&Stream| stream.peer == peer && !stream.id.is_outgoing();
+        let of_peer = |stream: &&PeerStream| stream.peer == peer && !stream.id.is_outgoing();
         if self.by_id.len() >= STREAMS_MAX {
-            return Some((peer, Err(Turned::TooMany)));
+            return Some((peer, Err(TurnedAway::TooMany)));
         }
         if self.slots.iter().flatten().filter(of_peer).count() >= STREAMS_PER_PEER_MAX {
-            return Some((peer, Err(Turned::TooManyOfPeer)));
+            return Some((peer, Err(TurnedAway::TooManyOfPeer)));
         }
         sockets::prepare(&socket2::SockRef::from(&socket));
         let id = StreamId(self.accepted & (StreamId::OUTGOING.0 - 1));
         self.accepted = self.accepted.wrapping_add(1);
         let added = self.add(id, socket, peer, is_partner(peer), true, now);
-        Some((peer, added.map(|()| id).map_err(|_| Turned::TooMany)))
+        Some((peer, added.map(|()| id).map_err(|_| TurnedAway::TooMany)))
     }
 
     /// Begins a connection. A refusal is news.
@@ -159,7 +159,7 @@ impl StreamTable {
         let slot = self.slots.iter().position(Option::is_none).unwrap_or(self.slots.len());
         let token = Token(self.first_token + slot);
         self.registry.register(&mut socket, token, Interest::READABLE | Interest::WRITABLE)?;
-        let stream = Stream {
+        let stream = PeerStream {
             id,
             socket,
             peer,
@@ -282,7 +282,7 @@ impl StreamTable {
         }
     }
 
-    fn remove(&mut self, slot: usize) -> Option<Stream> {
+    fn remove(&mut self, slot: usize) -> Option<PeerStream> {
         let mut stream = self.slots[slot].take()?;
         let _ = self.registry.deregister(&mut stream.socket);
         let _ = stream.socket.shutdown(Shutdown::Both);
@@ -306,7 +306,7 @@ impl StreamTable {
     }
 }
 
-impl Stream {
+impl PeerStream {
     fn stalled(&self, now: SimTime) -> Option<&'static str> {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.closing || !self.connected;

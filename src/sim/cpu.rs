@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 /// What a piece of work is, as far as its cost goes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
-pub enum Work {
+pub enum CpuWork {
     /// Registration or refresh.
     Registration,
     /// Release, challenge answer and whatever else changes names.
@@ -67,12 +67,12 @@ const RECORD_BYTES: u64 = 48;
 
 impl CpuConfig {
     /// The cost of one piece of work; `bytes` matters for replication, record by record.
-    pub fn cost(&self, work: Work, bytes: usize) -> SimDuration {
+    pub fn cost(&self, work: CpuWork, bytes: usize) -> SimDuration {
         match work {
-            Work::Registration => self.registration,
-            Work::Release => self.release,
-            Work::Query => self.query,
-            Work::Replication => self.replication * (bytes as u64).div_ceil(RECORD_BYTES),
+            CpuWork::Registration => self.registration,
+            CpuWork::Release => self.release,
+            CpuWork::Query => self.query,
+            CpuWork::Replication => self.replication * (bytes as u64).div_ceil(RECORD_BYTES),
         }
     }
 }
@@ -85,11 +85,13 @@ impl<T> Cpu<T> {
 
     /// Hands work on `bytes` bytes in. Gives it back if its queue is full.
     #[inline]
-    pub fn submit(&mut self, work: Work, bytes: usize, item: T) -> Result<(), T> {
+    pub fn submit(&mut self, work: CpuWork, bytes: usize, item: T) -> Result<(), T> {
         let (queue, limit) = match work {
-            Work::Registration | Work::Release => (NAME_CHANGES, self.config.name_changes_max),
-            Work::Query => (QUERIES, self.config.queries_max),
-            Work::Replication => (REPLICATION, REPLICATION_MAX),
+            CpuWork::Registration | CpuWork::Release => {
+                (NAME_CHANGES, self.config.name_changes_max)
+            }
+            CpuWork::Query => (QUERIES, self.config.queries_max),
+            CpuWork::Replication => (REPLICATION, REPLICATION_MAX),
         };
         if self.queues[queue].len() >= limit {
             return Err(item);
@@ -162,10 +164,14 @@ mod tests {
     #[test]
     fn queues_are_served_in_turn_and_bounded() {
         let mut cpu = cpu();
-        assert_eq!(cpu.submit(Work::Registration, 68, 1), Ok(()));
-        assert_eq!(cpu.submit(Work::Registration, 68, 2), Ok(()));
-        assert_eq!(cpu.submit(Work::Registration, 68, 3), Err(3), "the third finds the queue full");
-        assert_eq!(cpu.submit(Work::Query, 68, 4), Ok(()));
+        assert_eq!(cpu.submit(CpuWork::Registration, 68, 1), Ok(()));
+        assert_eq!(cpu.submit(CpuWork::Registration, 68, 2), Ok(()));
+        assert_eq!(
+            cpu.submit(CpuWork::Registration, 68, 3),
+            Err(3),
+            "the third finds the queue full"
+        );
+        assert_eq!(cpu.submit(CpuWork::Query, 68, 4), Ok(()));
         let mut order = Vec::new();
         while let Some(cost) = cpu.start() {
             assert_eq!(cpu.start(), None, "one thing at a time");
@@ -177,8 +183,8 @@ mod tests {
     #[test]
     fn a_crash_empties_everything() {
         let mut cpu = cpu();
-        cpu.submit(Work::Query, 68, 1).unwrap();
-        cpu.submit(Work::Release, 68, 2).unwrap();
+        cpu.submit(CpuWork::Query, 68, 1).unwrap();
+        cpu.submit(CpuWork::Release, 68, 2).unwrap();
         cpu.start();
         assert_eq!(cpu.take_out(|_| true), [2, 1]);
         assert_eq!(cpu.start(), None);

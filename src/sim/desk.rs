@@ -7,9 +7,9 @@ use super::hardware::Hardware;
 use super::host::{HostId, Life};
 use super::kernel::Kernel;
 use super::ports::{Ear, Topic};
-use super::service::{Heard, Notice, Place};
+use super::service::{Heard, HostNotice, ServicePlace};
 use super::system::SystemPart;
-use super::world::{Pending, World};
+use super::world::{PendingNews, World};
 use crate::base::{Now, Scheduler, SimTime, Streams};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use crate::registry::Registry;
@@ -89,7 +89,7 @@ impl Desk<'_> {
         }
     }
 
-    /// Whether the host has a service or program of this name that [`Notice::Run`] starts.
+    /// Whether the host has a service or program of this name that [`HostNotice::Run`] starts.
     pub fn has_program(&self, name: &str) -> bool {
         let host = &self.world.hosts[self.h];
         host.services().any(|service| service.is_called(name))
@@ -110,7 +110,7 @@ impl Desk<'_> {
     }
 
     /// Where a service has its file: at its place in a cluster, or under this name on the host's own disk.
-    pub fn drive<'a>(&'a self, place: Option<&'a Place>, own: &'a str) -> Option<Drive<'a>> {
+    pub fn drive<'a>(&'a self, place: Option<&'a ServicePlace>, own: &'a str) -> Option<Drive<'a>> {
         match place {
             Some(place) => Some(Drive::Shared(&place.lease, &place.file)),
             None => self.hardware().map(|hardware| Drive::Own(hardware.disk(), own)),
@@ -140,13 +140,13 @@ impl Desk<'_> {
     }
 
     /// Tells the other services of the host, as soon as this one is done.
-    pub fn notify(&mut self, notice: Notice) {
-        self.world.pending.push_back((self.h, Pending::Notice(self.slot, notice)));
+    pub fn notify(&mut self, notice: HostNotice) {
+        self.world.pending.push_back((self.h, PendingNews::Notice(self.slot, notice)));
     }
 
     /// The service has stopped in order, as [`Service::stop`](super::Service::stop) wanted it to.
     pub fn stopped(&mut self) {
-        self.world.pending.push_back((self.h, Pending::Stopped));
+        self.world.pending.push_back((self.h, PendingNews::Stopped));
     }
 
     /// The service's process has ended: nobody has its streams any more, and what it had waiting for the
@@ -215,7 +215,7 @@ impl Desk<'_> {
         }
         let new = address.unwrap_or(Ipv4Addr::UNSPECIFIED);
         if std::mem::replace(&mut host.address, new) != new {
-            self.world.pending.push_back((self.h, Pending::Address(self.slot)));
+            self.world.pending.push_back((self.h, PendingNews::Address(self.slot)));
         }
         true
     }

@@ -29,8 +29,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 mod image;
 mod lease;
 
-pub use image::Content;
-use image::Image;
+use image::FileImage;
+pub use image::LazyContent;
 pub use lease::{DiskLease, Drive};
 
 /// The smallest unit a disk writes as a whole; a power cut tears writes at its multiples.
@@ -92,7 +92,7 @@ pub struct DiskCounters {
 
 /// A disk. Clones share it.
 #[derive(Clone)]
-pub struct Disk(Arc<Mutex<State>>);
+pub struct Disk(Arc<Mutex<DiskState>>);
 
 /// An open file of a [`Disk`]; what the WINS database writes through. Clones share it.
 #[derive(Clone, Debug)]
@@ -106,7 +106,7 @@ pub struct DiskFile {
 }
 
 #[derive(Default)]
-struct State {
+struct DiskState {
     params: DiskParams,
     slow_factor: u64,
     full: bool,
@@ -118,9 +118,9 @@ struct State {
     unreachable: bool,
     /// Writes and syncs that may still happen; a hook of tests.
     operations_left: Option<u64>,
-    files: Vec<Image>,
+    files: Vec<FileImage>,
     names: BTreeMap<String, usize>,
-    journal: VecDeque<Operation>,
+    journal: VecDeque<DiskOperation>,
     /// When the device's queue is empty.
     busy_until: SimTime,
     /// Cost of reads since the last `submit`.
@@ -128,15 +128,15 @@ struct State {
     counters: DiskCounters,
 }
 
-struct Operation {
+struct DiskOperation {
     file: usize,
-    change: Change,
+    change: DiskChange,
     cost: SimDuration,
     /// When the device began and finished it; none until submitted.
     times: Option<(SimTime, SimTime)>,
 }
 
-enum Change {
+enum DiskChange {
     Write {
         offset: u64,
         old: Arc<[u8]>,
@@ -148,13 +148,13 @@ enum Change {
         cut: Box<[u8]>,
     },
     Replace {
-        old: Image,
-        new: Image,
+        old: FileImage,
+        new: FileImage,
     },
     /// Takes the place of a file, whose old content is kept here.
     Rename {
         from: usize,
-        old: Image,
+        old: FileImage,
     },
     Sync,
 }
@@ -175,7 +175,7 @@ impl Default for DiskParams {
 impl Disk {
     /// An empty disk.
     pub fn new(params: DiskParams) -> Disk {
-        Disk(Arc::new(Mutex::new(State { params, slow_factor: 1, ..State::default() })))
+        Disk(Arc::new(Mutex::new(DiskState { params, slow_factor: 1, ..DiskState::default() })))
     }
 
     /// Opens the file, creating it empty if there is none of that name.
@@ -211,18 +211,18 @@ impl Disk {
     /// # Errors
     /// The disk is full, has failed or has stopped; the file is then the old one.
     pub fn replace_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        self.replace(name, Image::of(bytes))
+        self.replace(name, FileImage::of(bytes))
     }
 
     /// The same with bytes that are made only when somebody reads them.
     ///
     /// # Errors
     /// As for [`Disk::replace_file`].
-    pub fn replace_content(&self, name: &str, content: Arc<dyn Content>) -> io::Result<()> {
-        self.replace(name, Image::later(content))
+    pub fn replace_content(&self, name: &str, content: Arc<dyn LazyContent>) -> io::Result<()> {
+        self.replace(name, FileImage::later(content))
     }
 
-    fn replace(&self, name: &str, new: Image) -> io::Result<()> {
+    fn replace(&self, name: &str, new: FileImage) -> io::Result<()> {
         let mut state = self.state();
         let (file, len) = (state.file(name), new.len);
         state.alive()?;
@@ -231,7 +231,7 @@ impl Disk {
         let old = std::mem::replace(&mut state.files[file], new.clone());
         let cost = state.write_cost(len as usize) + state.params.sync;
         state.counters.bytes_written += len;
-        state.note(file, Change::Replace { old, new }, cost);
+        state.note(file, DiskChange::Replace { old, new }, cost);
         state.sync(file)
     }
 
@@ -240,7 +240,7 @@ impl Disk {
     ///
     /// # Errors
     /// The disk has failed.
-    pub fn read_content(&self, name: &str) -> io::Result<Option<Arc<dyn Content>>> {
+    pub fn read_content(&self, name: &str) -> io::Result<Option<Arc<dyn LazyContent>>> {
         let mut state = self.state();
         let file = state.names.get(name).copied();
         let content = file.and_then(|file| state.files[file].content());
@@ -263,7 +263,7 @@ impl Disk {
         let new = std::mem::take(&mut state.files[from]);
         let old = std::mem::replace(&mut state.files[to], new);
         let cost = state.write_cost(0);
-        state.note(to, Change::Rename { from, old }, cost);
+        state.note(to, DiskChange::Rename { from, old }, cost);
         state.sync(to)
     }
 
@@ -271,7 +271,7 @@ impl Disk {
     pub fn remove_file(&self, name: &str) {
         let mut state = self.state();
         if let Some(file) = state.names.remove(name) {
-            state.files[file] = Image::default();
+            state.files[file] = FileImage::default();
             state.journal.retain(|op| op.file != file);
         }
     }
@@ -302,7 +302,7 @@ impl Disk {
         state.settle(now);
         let report = state.take_back(how, now, chance);
         if how == DiskLoss::Wipe {
-            state.files.iter_mut().for_each(|image| *image = Image::default());
+            state.files.iter_mut().for_each(|image| *image = FileImage::default());
         }
         state.generation += 1;
         state.operations_left = None;
@@ -365,18 +365,18 @@ impl Disk {
         pages * PAGE_BYTES + slots * size_of::<usize>() + state.journal.len() * PAGE_BYTES
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, DiskState> {
         // A panic elsewhere leaves no half-made state here: every change is a few assignments.
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 }
 
-impl State {
+impl DiskState {
     fn file(&mut self, name: &str) -> usize {
         if let Some(&file) = self.names.get(name) {
             return file;
         }
-        self.files.push(Image::default());
+        self.files.push(FileImage::default());
         self.names.insert(name.to_owned(), self.files.len() - 1);
         self.files.len() - 1
     }
@@ -426,12 +426,12 @@ impl State {
         self.read_cost += cost * self.slow_factor;
     }
 
-    fn note(&mut self, file: usize, change: Change, cost: SimDuration) {
+    fn note(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
         match change {
-            Change::Sync => self.counters.syncs += 1,
+            DiskChange::Sync => self.counters.syncs += 1,
             _ => self.counters.writes += 1,
         }
-        self.journal.push_back(Operation {
+        self.journal.push_back(DiskOperation {
             file,
             change,
             cost: cost * self.slow_factor,
@@ -447,13 +447,17 @@ impl State {
         if end > image.len {
             let old = image.len;
             image.set_len(end);
-            self.note(file, Change::SetLen { old, new: end, cut: [].into() }, SimDuration::ZERO);
+            self.note(
+                file,
+                DiskChange::SetLen { old, new: end, cut: [].into() },
+                SimDuration::ZERO,
+            );
         }
         let new = bytes.into();
         let old = self.files[file].exchange(offset, &new);
         self.counters.bytes_written += bytes.len() as u64;
         let cost = self.write_cost(bytes.len());
-        self.note(file, Change::Write { offset, old, new }, cost);
+        self.note(file, DiskChange::Write { offset, old, new }, cost);
         Ok(())
     }
 
@@ -466,22 +470,22 @@ impl State {
         image.read(new.min(old), &mut cut);
         image.set_len(new);
         let cost = self.write_cost(0);
-        self.note(file, Change::SetLen { old, new, cut }, cost);
+        self.note(file, DiskChange::SetLen { old, new, cut }, cost);
         Ok(())
     }
 
     fn sync(&mut self, file: usize) -> io::Result<()> {
         self.take_operation()?;
         let cost = self.params.sync;
-        self.note(file, Change::Sync, cost);
+        self.note(file, DiskChange::Sync, cost);
         Ok(())
     }
 
     /// Forgets what has become durable by `now`: everything that a completed sync of its file follows.
     fn settle(&mut self, now: SimTime) {
-        let done = |op: &Operation| op.times.is_some_and(|(_, end)| end <= now);
+        let done = |op: &DiskOperation| op.times.is_some_and(|(_, end)| end <= now);
         while let Some(sync) =
-            self.journal.iter().rposition(|op| matches!(op.change, Change::Sync) && done(op))
+            self.journal.iter().rposition(|op| matches!(op.change, DiskChange::Sync) && done(op))
         {
             let file = self.journal[sync].file;
             let mut index = 0;
@@ -498,8 +502,8 @@ impl State {
             op.undo(&mut self.files);
         }
         let mut report = DiskLossReport::default();
-        let journal: Vec<Operation> = self.journal.drain(..).collect();
-        let mut segments = journal.split(|op| matches!(op.change, Change::Sync)).peekable();
+        let journal: Vec<DiskOperation> = self.journal.drain(..).collect();
+        let mut segments = journal.split(|op| matches!(op.change, DiskChange::Sync)).peekable();
         let mut reached = how != DiskLoss::Wipe;
         while let Some(segment) = segments.next() {
             // Whether the sync behind this segment had been done, though nobody was told.
@@ -507,14 +511,17 @@ impl State {
             for op in segment {
                 let issued = op.times.is_none_or(|(begin, _)| begin <= now);
                 let fate = match how {
-                    _ if !reached || !issued => Fate::Dropped,
-                    _ if synced => Fate::Kept,
-                    DiskLoss::Crash => [Fate::Kept, Fate::Dropped][chance.below(2) as usize],
-                    _ => [Fate::Kept, Fate::Dropped, Fate::Torn][chance.below(3) as usize],
+                    _ if !reached || !issued => WriteFate::Dropped,
+                    _ if synced => WriteFate::Kept,
+                    DiskLoss::Crash => {
+                        [WriteFate::Kept, WriteFate::Dropped][chance.below(2) as usize]
+                    }
+                    _ => [WriteFate::Kept, WriteFate::Dropped, WriteFate::Torn]
+                        [chance.below(3) as usize],
                 };
-                if let Change::Rename { from, .. } = op.change {
+                if let DiskChange::Rename { from, .. } = op.change {
                     // A rename is one entry of a directory: done or not.
-                    if fate == Fate::Kept {
+                    if fate == WriteFate::Kept {
                         self.files[op.file] = std::mem::take(&mut self.files[from]);
                     }
                     continue;
@@ -528,40 +535,40 @@ impl State {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Fate {
+enum WriteFate {
     Kept,
     Dropped,
     Torn,
 }
 
-impl Operation {
-    fn undo(&mut self, files: &mut [Image]) {
+impl DiskOperation {
+    fn undo(&mut self, files: &mut [FileImage]) {
         let image = &mut files[self.file];
         match &mut self.change {
-            Change::Write { offset, old, .. } => image.write(*offset, old),
-            Change::SetLen { old, new, cut } => {
+            DiskChange::Write { offset, old, .. } => image.write(*offset, old),
+            DiskChange::SetLen { old, new, cut } => {
                 image.set_len(*old);
                 image.write((*new).min(*old), cut);
             }
-            Change::Replace { old, .. } => *image = std::mem::take(old),
-            Change::Rename { from, old } => {
+            DiskChange::Replace { old, .. } => *image = std::mem::take(old),
+            DiskChange::Rename { from, old } => {
                 files[*from] = std::mem::replace(image, std::mem::take(old))
             }
-            Change::Sync => {}
+            DiskChange::Sync => {}
         }
     }
 
     fn redo(
         &self,
-        fate: Fate,
-        image: &mut Image,
+        fate: WriteFate,
+        image: &mut FileImage,
         chance: &mut Stream,
         report: &mut DiskLossReport,
     ) {
-        let mut kept_whole = fate == Fate::Kept;
+        let mut kept_whole = fate == WriteFate::Kept;
         match &self.change {
-            Change::Write { offset, new, .. } => {
-                if fate == Fate::Torn && new.len() > SECTOR_BYTES {
+            DiskChange::Write { offset, new, .. } => {
+                if fate == WriteFate::Torn && new.len() > SECTOR_BYTES {
                     let sectors = new.len().div_ceil(SECTOR_BYTES) as u64;
                     let cut = chance.between(1, sectors - 1) as usize * SECTOR_BYTES;
                     report.torn += 1;
@@ -572,13 +579,13 @@ impl Operation {
                     return;
                 }
                 // A write inside one sector cannot be torn.
-                kept_whole |= fate == Fate::Torn && chance.below(2) == 0;
+                kept_whole |= fate == WriteFate::Torn && chance.below(2) == 0;
                 if kept_whole {
                     image.write(*offset, new);
                 }
             }
-            Change::SetLen { new, .. } if kept_whole => image.set_len(*new),
-            Change::Replace { new, .. } if kept_whole => *image = new.clone(),
+            DiskChange::SetLen { new, .. } if kept_whole => image.set_len(*new),
+            DiskChange::Replace { new, .. } if kept_whole => *image = new.clone(),
             _ => {}
         }
         *(if kept_whole { &mut report.kept } else { &mut report.dropped }) += 1;
@@ -587,7 +594,7 @@ impl Operation {
 
 impl DiskFile {
     /// The disk, if a call through this handle may go on.
-    fn reach(&self) -> io::Result<MutexGuard<'_, State>> {
+    fn reach(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let mut state = self.disk.state();
         if self.generation != state.generation {
             return state

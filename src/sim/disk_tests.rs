@@ -139,30 +139,30 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
     assert!(restored > 0);
 }
 
-impl State {
+impl DiskState {
     /// What a power cut would leave of file 0, on a copy.
     fn take_back_copy(&mut self, now: SimTime, chance: &mut Stream) -> (DiskLossReport, Vec<u8>) {
         let journal = self
             .journal
             .iter()
-            .map(|op| Operation {
+            .map(|op| DiskOperation {
                 file: op.file,
                 cost: op.cost,
                 times: op.times,
                 change: match &op.change {
-                    Change::Write { offset, old, new } => {
-                        Change::Write { offset: *offset, old: old.clone(), new: new.clone() }
+                    DiskChange::Write { offset, old, new } => {
+                        DiskChange::Write { offset: *offset, old: old.clone(), new: new.clone() }
                     }
-                    Change::SetLen { old, new, cut } => {
-                        Change::SetLen { old: *old, new: *new, cut: cut.clone() }
+                    DiskChange::SetLen { old, new, cut } => {
+                        DiskChange::SetLen { old: *old, new: *new, cut: cut.clone() }
                     }
-                    Change::Replace { old, new } => {
-                        Change::Replace { old: old.clone(), new: new.clone() }
+                    DiskChange::Replace { old, new } => {
+                        DiskChange::Replace { old: old.clone(), new: new.clone() }
                     }
-                    Change::Rename { from, old } => {
-                        Change::Rename { from: *from, old: old.clone() }
+                    DiskChange::Rename { from, old } => {
+                        DiskChange::Rename { from: *from, old: old.clone() }
                     }
-                    Change::Sync => Change::Sync,
+                    DiskChange::Sync => DiskChange::Sync,
                 },
             })
             .collect();
@@ -239,7 +239,7 @@ fn the_machine_stops_after_exactly_n_operations_and_a_wipe_leaves_nothing() {
 /// A file's bytes that are counted when they are made.
 struct Counted(std::sync::atomic::AtomicUsize);
 
-impl Content for Counted {
+impl LazyContent for Counted {
     fn size(&self) -> u64 {
         10_000
     }

@@ -3,7 +3,7 @@
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
 use crate::base::{RestingStream, TimerId};
-use crate::net::{PacketHandle, StreamId, TcpConfig, TcpStack};
+use crate::net::{PacketHandle, TcpConfig, TcpStack, TcpStreamId};
 use std::collections::BTreeMap;
 
 /// The parts of a server.
@@ -34,7 +34,7 @@ pub struct Hardware {
     pub(super) disk_chance: RestingStream,
     pub(super) tcp: TcpStack,
     /// Which service has which stream.
-    pub(super) users: BTreeMap<StreamId, usize>,
+    pub(super) users: BTreeMap<TcpStreamId, usize>,
 }
 
 impl Hardware {

@@ -20,7 +20,7 @@ use crate::base::{
 pub type Kernel = Engine<Merged>;
 
 /// What the loop runs: all actors and whatever they share.
-pub trait World<K = Kernel> {
+pub trait Actors<K = Kernel> {
     /// Acts on an event. `kernel.now()` is the event's time.
     fn dispatch(&mut self, event: Event, kernel: &mut K);
 
@@ -112,12 +112,12 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
 
     /// Dispatches every event up to and including `end`; time then stands at `end`, unless that is
     /// [`SimTime::MAX`]. Returns how many were dispatched.
-    pub fn run_until<W: World<Self>>(&mut self, end: SimTime, world: &mut W) -> u64 {
+    pub fn run_until<W: Actors<Self>>(&mut self, end: SimTime, world: &mut W) -> u64 {
         self.run(end, u64::MAX, world, &mut ())
     }
 
     /// As [`Engine::run_until`], showing every dispatched event to `observer`.
-    pub fn run_observed<W: World<Self>>(
+    pub fn run_observed<W: Actors<Self>>(
         &mut self,
         end: SimTime,
         world: &mut W,
@@ -128,19 +128,19 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
 
     /// Dispatches at most `count` events up to and including `end`. Returns how many; time stands at the
     /// last of them if `count` ended the run.
-    pub fn run_some<W: World<Self>>(&mut self, end: SimTime, count: u64, world: &mut W) -> u64 {
+    pub fn run_some<W: Actors<Self>>(&mut self, end: SimTime, count: u64, world: &mut W) -> u64 {
         self.run(end, count, world, &mut ())
     }
 
     /// Dispatches the next event and returns it, or `None` when nothing is pending.
-    pub fn step<W: World<Self>>(&mut self, world: &mut W) -> Option<Event> {
+    pub fn step<W: Actors<Self>>(&mut self, world: &mut W) -> Option<Event> {
         let event = self.queue.pop(SimTime::MAX, |_| ())?;
         self.dispatch(event, world, &mut ());
         self.lane = self.outside;
         Some(event)
     }
 
-    fn run<W: World<Self>, O: Observer>(
+    fn run<W: Actors<Self>, O: Observer>(
         &mut self,
         end: SimTime,
         count: u64,
@@ -168,7 +168,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     }
 
     #[inline(always)]
-    fn dispatch<W: World<Self>, O: Observer>(
+    fn dispatch<W: Actors<Self>, O: Observer>(
         &mut self,
         event: Event,
         world: &mut W,

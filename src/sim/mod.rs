@@ -28,12 +28,12 @@ pub use desk::{Adapter, Desk};
 pub use happening::{Happening, Happenings, LogEntry, News, What};
 pub use hardware::{Hardware, HardwareSpec};
 pub use host::{Death, Host, HostId, Life, PARKED_MAX};
-pub use ports::{Concerns, Ear, ReadTopic, Topic};
-pub use service::{Heard, NameIs, Notice, Place, Service};
+pub use ports::{Addressees, Ear, ReadTopic, Topic};
+pub use service::{Heard, HostNotice, NameIs, Service, ServicePlace};
 pub use sharing::BusSpec;
 pub use sharing::LOST_DELAYED_WRITE;
 pub use system::{
-    AdapterSpec, Hives, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart,
+    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, StoredRegistry, SystemPart,
     SystemSpec, same_program,
 };
 pub use world::{HostSpec, World};

@@ -13,7 +13,7 @@ pub type Topic = [u8; 16];
 
 /// Whom a broadcast concerns.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Concerns {
+pub enum Addressees {
     /// Everybody who listens for its topic.
     All(Topic),
     /// Only those who are alone with it: members of a group let others come and go.
@@ -23,7 +23,7 @@ pub enum Concerns {
 }
 
 /// Reads from a payload whom it concerns.
-pub type ReadTopic = fn(&[u8]) -> Concerns;
+pub type ReadTopic = fn(&[u8]) -> Addressees;
 
 /// That a host listens: port and topic, whether as a member of many, and the host. One flat entry each, as
 /// most names have one listener: a set of their own would cost more than the host that bears the name.
@@ -73,9 +73,9 @@ impl Ports {
     pub(super) fn concerned(&self, on: SubnetId, port: u16, payload: &[u8], hosts: &mut Vec<u32>) {
         let Some((_, read)) = self.readers.iter().find(|(known, _)| *known == port) else { return };
         let (topic, alone) = match read(payload) {
-            Concerns::All(topic) => (topic, false),
-            Concerns::Alone(topic) => (topic, true),
-            Concerns::Nobody => return,
+            Addressees::All(topic) => (topic, false),
+            Addressees::Alone(topic) => (topic, true),
+            Addressees::Nobody => return,
         };
         let Some(there) = self.listeners.get(on.0 as usize) else { return };
         let first = hosts.len();
@@ -100,11 +100,11 @@ pub enum Ear {
 mod tests {
     use super::*;
 
-    fn first_byte(payload: &[u8]) -> Concerns {
+    fn first_byte(payload: &[u8]) -> Addressees {
         match payload {
-            [b'a', b'!', ..] => Concerns::Alone([1; 16]),
-            [b'a', ..] => Concerns::All([1; 16]),
-            _ => Concerns::Nobody,
+            [b'a', b'!', ..] => Addressees::Alone([1; 16]),
+            [b'a', ..] => Addressees::All([1; 16]),
+            _ => Addressees::Nobody,
         }
     }
 

@@ -4,7 +4,7 @@ use super::happening::What;
 use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::kind;
-use super::service::Notice;
+use super::service::HostNotice;
 use super::system::{Program, ProgramState, SystemPart};
 use super::waiting::{ProgramStep, Waiting};
 use super::world::World;
@@ -35,12 +35,12 @@ impl World {
     }
 
     /// What a notice has to do with programs and addresses, after all services have heard it.
-    pub(super) fn system_hears(&mut self, h: usize, notice: &Notice, sched: &mut Kernel) {
+    pub(super) fn system_hears(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
         let (name, act): (_, fn(&mut ProgramAtWork)) = match notice {
-            Notice::Run(name, _) => (name, |program| program.start()),
-            Notice::Halt(name, Death::ShutDown) => (name, |program| program.stop()),
-            Notice::Halt(name, _) => (name, |program| program.end(true)),
-            Notice::AddressDown { interface, .. } => return self.net.detach(*interface),
+            HostNotice::Run(name, _) => (name, |program| program.start()),
+            HostNotice::Halt(name, Death::ShutDown) => (name, |program| program.stop()),
+            HostNotice::Halt(name, _) => (name, |program| program.end(true)),
+            HostNotice::AddressDown { interface, .. } => return self.net.detach(*interface),
             _ => return,
         };
         if let Some(p) = self.hosts[h].system().and_then(|system| system.program(name)) {
@@ -79,7 +79,7 @@ impl ProgramAtWork<'_> {
                 let (takes, well) = self.draw(|s| (s.duration(low, high), !s.chance(odds)));
                 self.plan(takes, ProgramStep::Started { well });
             }
-            ProgramState::Running => self.notify(Notice::Runs),
+            ProgramState::Running => self.notify(HostNotice::Runs),
             ProgramState::Starting | ProgramState::Stopping => {}
         }
     }
@@ -87,7 +87,7 @@ impl ProgramAtWork<'_> {
     /// Tells it to stop.
     fn stop(&mut self) {
         match self.program().state {
-            ProgramState::Stopped => self.notify(Notice::Fell),
+            ProgramState::Stopped => self.notify(HostNotice::Fell),
             ProgramState::Stopping => {}
             ProgramState::Starting | ProgramState::Running => {
                 let spec = &self.becomes(ProgramState::Stopping).spec;
@@ -116,7 +116,7 @@ impl ProgramAtWork<'_> {
     fn crash(&mut self) {
         if self.program().state != ProgramState::Stopped {
             self.end(true);
-            self.notify(Notice::Fell);
+            self.notify(HostNotice::Fell);
         }
     }
 
@@ -126,7 +126,7 @@ impl ProgramAtWork<'_> {
             ProgramStep::Stopped => {
                 let leaks = self.program().spec.leaks_handles;
                 self.end(!leaks);
-                self.notify(Notice::Fell);
+                self.notify(HostNotice::Fell);
             }
             ProgramStep::Crash => self.crash(),
             ProgramStep::Write(write) => {
@@ -146,7 +146,7 @@ impl ProgramAtWork<'_> {
         });
         if !well || !found {
             self.becomes(ProgramState::Stopped);
-            return self.notify(Notice::Fell);
+            return self.notify(HostNotice::Fell);
         }
         for key in &spec.keeps_open {
             // A key that is not there cannot be kept open: the program does without.
@@ -159,7 +159,7 @@ impl ProgramAtWork<'_> {
             let after = self.draw(|s| s.exponential(mean));
             self.plan(after, ProgramStep::Crash);
         }
-        self.notify(Notice::Runs);
+        self.notify(HostNotice::Runs);
     }
 
     fn plan_write(&mut self, write: usize) {
@@ -189,7 +189,7 @@ impl ProgramAtWork<'_> {
         let found = registry.get(&key, &name).and_then(Value::as_dword);
         let data = write.data.unwrap_or(Value::Dword(found.unwrap_or(0).wrapping_add(1)));
         if hive.is_some() {
-            return self.world.notify(h, Notice::Write { key, name, data }, self.sched);
+            return self.world.notify(h, HostNotice::Write { key, name, data }, self.sched);
         }
         // A full or corrupt hive refuses: the program goes on without.
         let _ = registry.set(&key, &name, data);
@@ -203,7 +203,7 @@ impl ProgramAtWork<'_> {
     }
 
     /// Tells services that it runs, or does not any more.
-    fn notify(&mut self, notice: fn(std::sync::Arc<str>) -> Notice) {
+    fn notify(&mut self, notice: fn(std::sync::Arc<str>) -> HostNotice) {
         let notice = notice(self.program().spec.name.as_str().into());
         self.world.notify(self.h, notice, self.sched);
     }

@@ -2,14 +2,14 @@
 //!
 //! A host runs its services in the order in which they were installed and stops them in the reverse one. A
 //! service acts through a [`Desk`](super::Desk) and never sees the world. What one has to tell another of the
-//! same host is a [`Notice`]: it arrives as soon as the teller is done.
+//! same host is a [`HostNotice`]: it arrives as soon as the teller is done.
 
 use super::Desk;
-use super::cpu::Work;
+use super::cpu::CpuWork;
 use super::disk::DiskLease;
 use super::host::{Death, Host};
 use crate::base::SimTime;
-use crate::net::{InterfaceId, PacketHandle, StreamEvent, StreamId, SubnetId};
+use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::{KeyPath, Value};
 use crate::wire::NetbiosName;
 use crate::wire::name_service::NodeType;
@@ -24,14 +24,14 @@ pub trait Service: Any + Debug {
     fn hears(&self, port: u16) -> bool;
 
     /// Whether a cluster starts and stops it by this name, which the service control manager knows it by: see
-    /// [`Notice::Run`].
+    /// [`HostNotice::Run`].
     fn is_called(&self, _name: &str) -> bool {
         false
     }
 
     /// A datagram has come. `Some` asks for the processor: [`Service::served`] follows when it has done that
     /// much work, or never, if its queue is full.
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work>;
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork>;
 
     /// The processor has time for a datagram.
     fn served(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
@@ -42,7 +42,7 @@ pub trait Service: Any + Debug {
     }
 
     /// Something happened to one of its streams.
-    fn stream(&mut self, _stream: StreamId, _event: &StreamEvent, _desk: &mut Desk<'_>) {}
+    fn stream(&mut self, _stream: TcpStreamId, _event: &StreamEvent, _desk: &mut Desk<'_>) {}
 
     /// When it next wants to act by itself.
     fn next_deadline(&self) -> Option<SimTime>;
@@ -82,7 +82,7 @@ pub trait Service: Any + Debug {
     fn registry_changed(&mut self, _key: Option<&KeyPath>, _desk: &mut Desk<'_>) {}
 
     /// Another service of the host has something to say.
-    fn notice(&mut self, _notice: &Notice, _desk: &mut Desk<'_>) {}
+    fn notice(&mut self, _notice: &HostNotice, _desk: &mut Desk<'_>) {}
 }
 
 /// A datagram as a service hears it.
@@ -101,8 +101,8 @@ pub struct Heard<'a> {
 
 /// Where a service runs that is a cluster's: what it has instead of its host's address and disk.
 #[derive(Clone, Debug)]
-pub struct Place {
-    /// Its address, which [`Notice::AddressUp`] told.
+pub struct ServicePlace {
+    /// Its address, which [`HostNotice::AddressUp`] told.
     pub interface: InterfaceId,
     /// The disk, for as long as the host owns it.
     pub lease: DiskLease,
@@ -112,7 +112,7 @@ pub struct Place {
 
 /// What services of one host tell each other.
 #[derive(Clone, Debug)]
-pub enum Notice {
+pub enum HostNotice {
     /// The host has a further address, which moves from host to host.
     AddressUp {
         /// Its number among those of the host.
@@ -155,8 +155,8 @@ pub enum Notice {
         node_type: Option<NodeType>,
     },
     /// The service or program of this name shall run: one with a database has it here.
-    Run(Arc<str>, Option<Place>),
-    /// It shall stop: in order, until [`Notice::Fell`], or at once and without an answer.
+    Run(Arc<str>, Option<ServicePlace>),
+    /// It shall stop: in order, until [`HostNotice::Fell`], or at once and without an answer.
     Halt(Arc<str>, Death),
     /// It runs.
     Runs(Arc<str>),

@@ -3,9 +3,9 @@
 use super::desk::Desk;
 use super::hardware::Hardware;
 use super::kernel::Kernel;
-use super::world::{Pending, World};
+use super::world::{PendingNews, World};
 use crate::base::{Outbox, Scheduler, SimTime};
-use crate::net::{StreamEvent, StreamId, StreamOutput};
+use crate::net::{StreamEvent, StreamOutput, TcpStreamId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 impl Desk<'_> {
@@ -15,7 +15,7 @@ impl Desk<'_> {
     }
 
     /// Opens a stream; `None` if there are too many.
-    pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<StreamId> {
+    pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
         self.world.at_streams(self.h, self.sched, |hardware, now, out| {
             let opened = hardware.tcp.connect(local, to, now, out).ok()?;
             hardware.users.insert(opened, self.slot);
@@ -24,7 +24,7 @@ impl Desk<'_> {
     }
 
     /// Sends bytes on a stream. One that takes them no more is given up, and this is false.
-    pub fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) -> bool {
+    pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
         self.world.at_streams(self.h, self.sched, |hardware, now, out| {
             let sent = hardware.tcp.send(stream, bytes, now, out).is_ok();
             if !sent {
@@ -36,7 +36,7 @@ impl Desk<'_> {
     }
 
     /// Closes a stream after what is still to be sent.
-    pub fn stream_close(&mut self, stream: StreamId) {
+    pub fn stream_close(&mut self, stream: TcpStreamId) {
         self.world.at_streams(self.h, self.sched, |hardware, now, out| {
             hardware.users.remove(&stream);
             hardware.tcp.close(stream, now, out);
@@ -65,7 +65,7 @@ impl World {
                     self.send(interface, &header, out.bytes(payload), sched);
                 }
                 StreamOutput::Event(stream, event) => {
-                    self.pending.push_back((h, Pending::Stream(stream, event)));
+                    self.pending.push_back((h, PendingNews::Stream(stream, event)));
                 }
             }
         }
@@ -74,7 +74,12 @@ impl World {
     }
 
     /// The service that is to learn what happened to a stream.
-    pub(super) fn user_of(&mut self, h: usize, id: StreamId, event: &StreamEvent) -> Option<usize> {
+    pub(super) fn user_of(
+        &mut self,
+        h: usize,
+        id: TcpStreamId,
+        event: &StreamEvent,
+    ) -> Option<usize> {
         let host = &mut self.hosts[h];
         if let StreamEvent::Opened(_, port) = *event {
             let slot = host.slot_that_hears(port)?;

@@ -5,7 +5,7 @@
 //! whole some time later; what was not written is lost in a crash. Programs are what a scenario invents:
 //! they take time to start and stop, need and write values, may crash.
 
-use super::disk::{Content, Disk, DiskParams};
+use super::disk::{Disk, DiskParams, LazyContent};
 use super::shared::{Flush, Initiator};
 use super::waiting::WaitingList;
 use crate::base::{Odds, RestingStream, SimDuration, SimTime};
@@ -126,7 +126,7 @@ pub struct SystemPart {
     pub(super) interfaces: Vec<InterfaceId>,
     /// Those of them to which services are bound.
     pub(super) bound: Vec<InterfaceId>,
-    pub(super) hives: Hives,
+    pub(super) hives: StoredRegistry,
     pub(super) programs: Vec<Program>,
     /// What the host waits for beyond its machines' deadlines.
     pub(super) waiting: WaitingList,
@@ -137,7 +137,7 @@ pub struct SystemPart {
 
 /// A registry, and its files on a disk.
 #[derive(Debug)]
-pub struct Hives {
+pub struct StoredRegistry {
     pub(super) registry: Registry,
     pub(super) disk: Disk,
     /// Names of the hives that have files.
@@ -162,7 +162,7 @@ impl SystemPart {
         SystemPart {
             bound: bound.map(|(_, &interface)| interface).collect(),
             interfaces,
-            hives: Hives::new(spec.registry, Disk::new(spec.disk)),
+            hives: StoredRegistry::new(spec.registry, Disk::new(spec.disk)),
             programs: spec.programs.into_iter().map(program).collect(),
             waiting: WaitingList::default(),
             disk_chance: RestingStream::new(&format!("host/{host}/system-disk")),
@@ -214,7 +214,7 @@ pub fn same_program(a: &str, b: &str) -> bool {
     bare(a).eq_ignore_ascii_case(bare(b))
 }
 
-impl Content for HiveFile {
+impl LazyContent for HiveFile {
     fn size(&self) -> u64 {
         self.len()
     }
@@ -224,13 +224,14 @@ impl Content for HiveFile {
     }
 }
 
-impl Hives {
-    fn new(registry: Registry, disk: Disk) -> Hives {
+impl StoredRegistry {
+    fn new(registry: Registry, disk: Disk) -> StoredRegistry {
         let hive_name = |id| registry.mount_point(id).map(|path| path.as_str().to_owned());
         let names = registry.mounted().filter_map(|id| hive_name(id).ok()).collect();
         let (kept_elsewhere, flush_at) = (Vec::new(), SimTime::MAX);
         let installed = Vec::new();
-        let mut hives = Hives { registry, disk, names, kept_elsewhere, installed, flush_at };
+        let mut hives =
+            StoredRegistry { registry, disk, names, kept_elsewhere, installed, flush_at };
         hives.take_in_new_roots();
         for id in hives.registry.mounted().collect::<Vec<_>>() {
             // A disk that cannot hold the registry of an installed system holds no system.

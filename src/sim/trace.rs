@@ -50,7 +50,7 @@ impl Dispatched {
 /// Keeps 48 bytes an event up to a limit, and beyond it only counts: the first difference is then still
 /// noticed by the digests, but not named.
 #[derive(Clone, Debug)]
-pub struct Recording {
+pub struct RunTrace {
     dispatched: Vec<Dispatched>,
     events_max: usize,
     seen: u64,
@@ -63,30 +63,30 @@ pub struct Difference {
     /// How many events both runs have in common.
     pub ordinal: u64,
     /// What the first run did there, and what caused it.
-    pub first: Option<Happening>,
+    pub first: Option<TracedEvent>,
     /// What the second run did there, and what caused it.
-    pub second: Option<Happening>,
+    pub second: Option<TracedEvent>,
 }
 
 /// An event with its cause.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Happening {
+pub struct TracedEvent {
     /// The dispatch.
     pub dispatched: Dispatched,
     /// The dispatch that caused it; `None` if it was scheduled from outside the loop.
     pub cause: Option<Dispatched>,
 }
 
-/// Events a [`Recording`] keeps by default: 8 million of them take under 500 MB.
+/// Events a [`RunTrace`] keeps by default: 8 million of them take under 500 MB.
 pub const RECORDING_EVENTS_MAX: usize = 8_000_000;
 
-impl Default for Recording {
+impl Default for RunTrace {
     fn default() -> Self {
-        Recording::new(RECORDING_EVENTS_MAX)
+        RunTrace::new(RECORDING_EVENTS_MAX)
     }
 }
 
-impl Observer for Recording {
+impl Observer for RunTrace {
     fn dispatched(&mut self, dispatched: &Dispatched) {
         self.seen += 1;
         self.digest = dispatched.digest;
@@ -96,10 +96,10 @@ impl Observer for Recording {
     }
 }
 
-impl Recording {
+impl RunTrace {
     /// A recording that names differences among the first `events_max` events.
-    pub fn new(events_max: usize) -> Recording {
-        Recording { dispatched: Vec::new(), events_max, seen: 0, digest: 0 }
+    pub fn new(events_max: usize) -> RunTrace {
+        RunTrace { dispatched: Vec::new(), events_max, seen: 0, digest: 0 }
     }
 
     /// The events kept, in order.
@@ -114,7 +114,7 @@ impl Recording {
     }
 
     /// The first difference between two runs, `None` if they were the same.
-    pub fn difference(&self, other: &Recording) -> Option<Difference> {
+    pub fn difference(&self, other: &RunTrace) -> Option<Difference> {
         let pairs = self.dispatched.iter().zip(&other.dispatched);
         let common = pairs.take_while(|(a, b)| a == b).count();
         let shorter = self.dispatched.len().min(other.dispatched.len());
@@ -129,8 +129,8 @@ impl Recording {
         })
     }
 
-    fn happening(&self, ordinal: usize) -> Option<Happening> {
+    fn happening(&self, ordinal: usize) -> Option<TracedEvent> {
         let dispatched = *self.dispatched.get(ordinal)?;
-        Some(Happening { dispatched, cause: self.cause(ordinal) })
+        Some(TracedEvent { dispatched, cause: self.cause(ordinal) })
     }
 }

@@ -4,7 +4,7 @@
 //! (boot, power cut, look-up). What happens is left in [`World::happenings`] for those who measure; nothing
 //! in the world reads it back. What hosts say to each other is their services' business.
 
-use super::cpu::Work;
+use super::cpu::CpuWork;
 use super::desk::{Adapter, Desk};
 use super::happening::{Happenings, What};
 use super::hardware::{Hardware, HardwareSpec, Queued};
@@ -12,12 +12,12 @@ use super::host::{Host, HostId, Life, PARKED_MAX, Seat};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, ReadTopic};
-use super::service::{Heard, Notice, Service};
+use super::service::{Heard, HostNotice, Service};
 use super::sharing::JoinedBus;
 use crate::base::{ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams};
 use crate::net::{
     Delivery, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader, StreamEvent,
-    StreamId, StreamOutput, SubnetId, TcpSegment, TopologyError, Transport,
+    StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
 };
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -39,15 +39,15 @@ pub struct HostSpec {
 
 /// What services of a host have to learn once the one at work is done.
 #[derive(Debug)]
-pub(super) enum Pending {
+pub(super) enum PendingNews {
     /// A service, by its place, tells the others something.
-    Notice(usize, Notice),
+    Notice(usize, HostNotice),
     /// The service at this place has given its host another address, or taken it away.
     Address(usize),
     /// A service that was told to stop has stopped.
     Stopped,
     /// Something happened to a stream.
-    Stream(StreamId, StreamEvent),
+    Stream(TcpStreamId, StreamEvent),
 }
 
 /// Hosts on a network.
@@ -60,7 +60,7 @@ pub struct World {
     pub(super) buses: Vec<JoinedBus>,
     pub(super) streams: Streams,
     pub(super) ports: Ports,
-    pub(super) pending: VecDeque<(usize, Pending)>,
+    pub(super) pending: VecDeque<(usize, PendingNews)>,
     settling: bool,
     /// What services of a kind share.
     shared: Vec<(TypeId, Box<dyn Any>)>,
@@ -249,8 +249,8 @@ impl World {
     }
 
     /// Tells the services of a host something, at once unless one of them is at work.
-    pub(super) fn notify(&mut self, h: usize, notice: Notice, sched: &mut Kernel) {
-        self.pending.push_back((h, Pending::Notice(OUTSIDE, notice)));
+    pub(super) fn notify(&mut self, h: usize, notice: HostNotice, sched: &mut Kernel) {
+        self.pending.push_back((h, PendingNews::Notice(OUTSIDE, notice)));
         self.settle(sched);
     }
 
@@ -261,15 +261,15 @@ impl World {
         self.settling = true;
         while let Some((h, pending)) = self.pending.pop_front() {
             match pending {
-                Pending::Notice(from, notice) => {
+                PendingNews::Notice(from, notice) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
                         self.call(h, slot, sched, |service, desk| service.notice(&notice, desk));
                     }
                     self.system_hears(h, &notice, sched);
                 }
-                Pending::Address(by) => self.address_changed(h, by, sched),
-                Pending::Stopped => self.stop_next(h, sched),
-                Pending::Stream(id, event) => {
+                PendingNews::Address(by) => self.address_changed(h, by, sched),
+                PendingNews::Stopped => self.stop_next(h, sched),
+                PendingNews::Stream(id, event) => {
                     if let Some(slot) = self.user_of(h, id, &event) {
                         self.call(h, slot, sched, |service, desk| service.stream(id, &event, desk));
                     }
@@ -362,7 +362,7 @@ impl World {
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
-                    self.submit(h, Work::Replication, Queued { packet, slot: None }, sched);
+                    self.submit(h, CpuWork::Replication, Queued { packet, slot: None }, sched);
                 }
             }
         }
@@ -453,7 +453,7 @@ impl World {
 
 /// Processor and streams.
 impl World {
-    fn submit(&mut self, h: usize, work: Work, queued: Queued, sched: &mut Kernel) {
+    fn submit(&mut self, h: usize, work: CpuWork, queued: Queued, sched: &mut Kernel) {
         let bytes = self.net.packet(queued.packet).payload.len();
         let Some(hardware) = &mut self.hosts[h].hardware else {
             // Whoever has no processor of its own to speak of answers at once.
@@ -504,7 +504,7 @@ impl World {
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
         hardware.tcp.clear();
         hardware.users.clear();
-        self.pending.retain(|(at, what)| *at != h || !matches!(what, Pending::Stream(..)));
+        self.pending.retain(|(at, what)| *at != h || !matches!(what, PendingNews::Stream(..)));
         let falls = |queued: &Queued| of.is_none() || queued.slot.is_none() || queued.slot == of;
         for queued in hardware.cpu.take_out(falls) {
             self.net.release(queued.packet);

@@ -2,7 +2,7 @@
 
 use crate::measure::catalogue;
 use crate::registry::{KeyPath, Value as Data};
-use crate::scenario::document::{Node, Table};
+use crate::scenario::document::{Item, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
 use crate::scenario::parameters::Worded;
@@ -106,7 +106,7 @@ static SERVICE_RUNS: Spec = spec(
 
 /// Complains of a number that stands for nothing any machine here writes: whatever is expected of it is
 /// empty.
-fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Node) {
+fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
     let all = catalogue::events();
     if all.iter().any(|known| u32::from(known.id) == id) {
         return;

@@ -11,7 +11,7 @@ use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
 use super::io::{About, Observation, WinsEvent, WinsOutput};
 use super::record::is_a_host;
-use super::reply::Request;
+use super::reply::NameRequest;
 use super::server::WinsServer;
 use crate::base::{Now, Outbox, SimDuration};
 use crate::wire::name_service::{
@@ -33,7 +33,7 @@ impl WinsServer {
     /// challenges are under way.
     pub(super) fn challenge_for(
         &mut self,
-        request: Request,
+        request: NameRequest,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {

@@ -2,7 +2,7 @@
 
 use super::core::{ReleaseDemand, ReplicaChallenge};
 use super::record::{Owner, VersionId};
-use super::reply::Request;
+use super::reply::NameRequest;
 use crate::base::SimTime;
 use crate::wire::{NetbiosName, ScopeId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 /// On whose behalf.
 #[derive(Clone, Debug)]
 pub(super) enum Cause {
-    Request(Request),
+    Request(NameRequest),
     Replica(ReplicaChallenge),
     Demand(ReleaseDemand),
 }
@@ -41,13 +41,13 @@ pub(super) struct Challenges {
     last_id: u16,
 }
 
-fn waiting_key(request: &Request) -> (SocketAddrV4, u16, u8) {
+fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
     (request.from, request.id, request.flags.opcode().code())
 }
 
 impl Challenges {
     /// Whether this very request is waiting for a challenge already.
-    pub(super) fn is_waiting(&self, request: &Request) -> bool {
+    pub(super) fn is_waiting(&self, request: &NameRequest) -> bool {
         self.waiting.contains(&waiting_key(request))
     }
 

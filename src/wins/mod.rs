@@ -63,11 +63,11 @@ pub use profile::{
 };
 pub use record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_a_host};
 pub use record_bytes::RecordBytesError;
-pub use server::{Loaded, WinsConfig, WinsServer};
+pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::imported;
 pub use store::{
-    Backup, Checkpoint, Committed, Identity, Salvaged, StoreError, StoreOptions, VERSION_JUMP,
-    WinsStore, identify, is_database, restore, salvage,
+    Backup, Committed, Salvaged, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
+    VERSION_JUMP, WinsStore, identify, is_database, restore, salvage,
 };
 pub use versions::VERSION_RESERVE;
 

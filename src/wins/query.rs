@@ -20,18 +20,18 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 const ANSWER_MAX: usize = super::MEMBERS_MAX;
 
 /// The addresses of an answer, on the stack.
-struct Answer {
+struct AnswerAddresses {
     entries: [NbEntry; ANSWER_MAX],
     len: usize,
     flags: NbFlags,
 }
 
-impl Answer {
-    fn new(group: bool) -> Answer {
+impl AnswerAddresses {
+    fn new(group: bool) -> AnswerAddresses {
         // The node type is stored but answered as 0 (Q189101).
         let flags = NbFlags::new(group, NodeType::B);
         let empty = NbEntry { flags, address: Ipv4Addr::UNSPECIFIED };
-        Answer { entries: [empty; ANSWER_MAX], len: 0, flags }
+        AnswerAddresses { entries: [empty; ANSWER_MAX], len: 0, flags }
     }
 
     fn as_slice(&self) -> &[NbEntry] {
@@ -82,13 +82,13 @@ impl WinsServer {
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
     }
 
-    fn resolve(&mut self, question: &Question, now: Now) -> Option<Answer> {
+    fn resolve(&mut self, question: &Question, now: Now) -> Option<AnswerAddresses> {
         if question.name.suffix() == Suffix::LOCAL_MASTER {
             return None;
         }
         let own = self.core.own;
         let stored = self.core.names.get(&question.name, &question.scope)?;
-        let mut answer = Answer::new(stored.kind.is_group());
+        let mut answer = AnswerAddresses::new(stored.kind.is_group());
         if stored.kind == NameKind::Group {
             answer.add(GROUP_ADDRESS);
             return Some(answer);

@@ -9,7 +9,7 @@ use super::core::{ChallengeOutcome, Core};
 use super::io::{About, Observation, RequestKind, WinsEvent, WinsOutput};
 use super::members::Members;
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
-use super::reply::Request;
+use super::reply::NameRequest;
 use crate::base::{Now, Outbox, WallTime};
 use crate::wire::name_service::Rcode;
 use crate::wire::{ScopeId, Suffix};
@@ -20,7 +20,7 @@ pub(super) const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::BROADCAST;
 
 /// What a registration comes to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Decision {
+pub(super) enum RegistrationDecision {
     /// Store a new active record in place of whatever is there.
     Insert,
     /// Positive answer, nothing stored.
@@ -50,34 +50,34 @@ pub(super) fn decide(
     kind: NameKind,
     address: Ipv4Addr,
     wall: WallTime,
-) -> Decision {
-    let Some(stored) = stored else { return Decision::Insert };
+) -> RegistrationDecision {
+    let Some(stored) = stored else { return RegistrationDecision::Insert };
     let same = stored.live_members(core.own, wall).find(|member| member.address == address);
     if stored.is_static() {
         return decide_static(core, stored, kind, address, same.is_some());
     }
     let active = stored.effective_state(core.own, wall) == RecordState::Active;
     let ours = stored.owner == core.own;
-    let renew = if ours { Decision::Restamp } else { Decision::TakeOver };
+    let renew = if ours { RegistrationDecision::Restamp } else { RegistrationDecision::TakeOver };
     match stored.kind {
         NameKind::Group => match (kind, active) {
             (NameKind::Group, true) => renew,
-            (NameKind::Group, false) => Decision::Insert,
-            _ => Decision::Refuse,
+            (NameKind::Group, false) => RegistrationDecision::Insert,
+            _ => RegistrationDecision::Refuse,
         },
         // Fig. 2 of MS-WINSRA: what nobody holds is replaced without a challenge.
-        _ if !active => Decision::Insert,
+        _ if !active => RegistrationDecision::Insert,
         NameKind::InternetGroup => match (kind, same) {
             (NameKind::InternetGroup, Some(member)) if ours && member.owner == core.own => {
-                Decision::Restamp
+                RegistrationDecision::Restamp
             }
-            (NameKind::InternetGroup, Some(_)) => Decision::TakeOver,
-            (NameKind::InternetGroup, None) => Decision::AddMember,
-            _ => Decision::Refuse,
+            (NameKind::InternetGroup, Some(_)) => RegistrationDecision::TakeOver,
+            (NameKind::InternetGroup, None) => RegistrationDecision::AddMember,
+            _ => RegistrationDecision::Refuse,
         },
         NameKind::Unique | NameKind::Multihomed => match kind.is_held() {
             true if same.is_some() => renew,
-            _ => Decision::Challenge,
+            _ => RegistrationDecision::Challenge,
         },
     }
 }
@@ -89,43 +89,43 @@ fn decide_static(
     kind: NameKind,
     address: Ipv4Addr,
     same: bool,
-) -> Decision {
+) -> RegistrationDecision {
     let profile = &core.profile;
     match stored.kind {
         NameKind::Unique if kind.is_group() && profile.group_overruns_static => {
-            Decision::OverrunStatic
+            RegistrationDecision::OverrunStatic
         }
         NameKind::Unique if kind.is_group() && profile.group_overwrites_static => {
-            Decision::OverwriteStatic
+            RegistrationDecision::OverwriteStatic
         }
         NameKind::Unique | NameKind::Multihomed => {
             // The server's own name stays, whatever MigrateOn says (Q226497).
             let own = core.own.address();
             let of_this_host = address == own || stored.has_address(own);
             if !profile.migrate_on || of_this_host || !kind.is_held() {
-                Decision::Refuse
+                RegistrationDecision::Refuse
             } else if !stored.is_active() {
-                Decision::Insert
+                RegistrationDecision::Insert
             } else if stored.has_address(address) {
-                Decision::TakeOver
+                RegistrationDecision::TakeOver
             } else {
-                Decision::Challenge
+                RegistrationDecision::Challenge
             }
         }
-        NameKind::Group => Decision::Acknowledge,
+        NameKind::Group => RegistrationDecision::Acknowledge,
         NameKind::InternetGroup if stored.name.suffix() == Suffix::DOMAIN_CONTROLLERS => {
             let migrates = profile.migrate_on && profile.migrate_on_1c;
             if migrates && stored.owner == core.own {
-                Decision::MigrateGroup
+                RegistrationDecision::MigrateGroup
             } else {
-                Decision::Acknowledge
+                RegistrationDecision::Acknowledge
             }
         }
         // A user-defined group takes dynamic members (4.0 on).
         NameKind::InternetGroup => match (kind.is_group(), same) {
-            (true, true) => Decision::Restamp,
-            (true, false) => Decision::AddMember,
-            (false, _) => Decision::Refuse,
+            (true, true) => RegistrationDecision::Restamp,
+            (true, false) => RegistrationDecision::AddMember,
+            (false, _) => RegistrationDecision::Refuse,
         },
     }
 }
@@ -135,11 +135,11 @@ impl Core {
     /// the holder of the name has to be asked.
     pub(super) fn register(
         &mut self,
-        request: Request,
+        request: NameRequest,
         waits: bool,
         now: Now,
         out: &mut Outbox<WinsOutput>,
-    ) -> Option<Request> {
+    ) -> Option<NameRequest> {
         let group = request.nb_flags.is_group();
         let at_once = match request.name.suffix() {
             // Subnet masters are acknowledged and never stored.
@@ -162,13 +162,13 @@ impl Core {
         let stored = self.names.get(&request.name, &request.scope);
         let kind = request.kind(&self.profile);
         let decision = decide(self, stored, kind, request.address, now.wall);
-        if matches!(decision, Decision::Refuse | Decision::Challenge) {
+        if matches!(decision, RegistrationDecision::Refuse | RegistrationDecision::Challenge) {
             self.counters.conflicts.add(group);
         }
         match decision {
-            Decision::Challenge => return Some(request),
-            Decision::Acknowledge => self.answer(&request, Rcode::Ok, out),
-            Decision::Refuse => self.answer(&request, Rcode::Active, out),
+            RegistrationDecision::Challenge => return Some(request),
+            RegistrationDecision::Acknowledge => self.answer(&request, Rcode::Ok, out),
+            RegistrationDecision::Refuse => self.answer(&request, Rcode::Active, out),
             _ => self.enter(&request, decision, now, out),
         }
         None
@@ -177,13 +177,13 @@ impl Core {
     /// Writes what was decided and answers; drops the request while no version can be given.
     fn enter(
         &mut self,
-        request: &Request,
-        decision: Decision,
+        request: &NameRequest,
+        decision: RegistrationDecision,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
         let version = match decision {
-            Decision::Restamp => None,
+            RegistrationDecision::Restamp => None,
             _ => match self.assign_version(request.name, out) {
                 None => return self.drop_request(request, out),
                 version => version,
@@ -194,11 +194,11 @@ impl Core {
             .as_ref()
             .is_some_and(|stored| stored.owner == self.own && !stored.has_address(request.address));
         let mut record = match (decision, stored) {
-            (Decision::Insert, _) | (_, None) => self.new_record(request, now),
-            (Decision::Restamp | Decision::TakeOver, Some(stored)) => {
+            (RegistrationDecision::Insert, _) | (_, None) => self.new_record(request, now),
+            (RegistrationDecision::Restamp | RegistrationDecision::TakeOver, Some(stored)) => {
                 self.renewed(stored, request, now)
             }
-            (Decision::OverwriteStatic, Some(mut stored)) => {
+            (RegistrationDecision::OverwriteStatic, Some(mut stored)) => {
                 let (address, owner) = (request.address, self.own);
                 let stamp = WallTime::NEVER;
                 stored.members = Members::one(Member { address, owner, stamp });
@@ -218,7 +218,7 @@ impl Core {
     }
 
     /// An active record for the request; owner and version are given by the caller.
-    fn new_record(&self, request: &Request, now: Now) -> NameRecord {
+    fn new_record(&self, request: &NameRequest, now: Now) -> NameRecord {
         let stamp = now.wall + self.profile.renewal_interval;
         let kind = request.kind(&self.profile);
         let address = if kind == NameKind::Group { GROUP_ADDRESS } else { request.address };
@@ -237,7 +237,7 @@ impl Core {
     }
 
     /// The stored record with its stamp, and that of the request's address, renewed.
-    fn renewed(&self, mut stored: NameRecord, request: &Request, now: Now) -> NameRecord {
+    fn renewed(&self, mut stored: NameRecord, request: &NameRequest, now: Now) -> NameRecord {
         let own = self.own;
         let stamp = now.wall + self.profile.renewal_interval;
         drop_lapsed(&mut stored, own, now.wall);
@@ -263,8 +263,8 @@ impl Core {
     fn with_member(
         &self,
         mut stored: NameRecord,
-        request: &Request,
-        decision: Decision,
+        request: &NameRequest,
+        decision: RegistrationDecision,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) -> NameRecord {
@@ -272,13 +272,13 @@ impl Core {
         let stamp = now.wall + self.profile.renewal_interval;
         drop_lapsed(&mut stored, own, now.wall);
         match decision {
-            Decision::MigrateGroup => {
+            RegistrationDecision::MigrateGroup => {
                 stored.origin = Origin::Dynamic;
                 for member in stored.members.as_mut_slice() {
                     member.stamp = member.stamp.min(stamp);
                 }
             }
-            Decision::OverrunStatic => stored.kind = NameKind::InternetGroup,
+            RegistrationDecision::OverrunStatic => stored.kind = NameKind::InternetGroup,
             _ => {}
         }
         stored.state = RecordState::Active;
@@ -302,13 +302,13 @@ impl Core {
     /// The challenge that a request caused has ended.
     pub(super) fn challenge_answered(
         &mut self,
-        request: &Request,
+        request: &NameRequest,
         outcome: ChallengeOutcome,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
         match outcome {
-            ChallengeOutcome::Free => self.enter(request, Decision::Insert, now, out),
+            ChallengeOutcome::Free => self.enter(request, RegistrationDecision::Insert, now, out),
             ChallengeOutcome::Changed => self.answer(request, Rcode::Active, out),
             ChallengeOutcome::Held { addresses, .. } => {
                 let joins = self.profile.challenge_joins
@@ -327,7 +327,7 @@ impl Core {
     /// not list are dropped, the new one is added.
     fn join(
         &mut self,
-        request: &Request,
+        request: &NameRequest,
         listed: &[Ipv4Addr],
         now: Now,
         out: &mut Outbox<WinsOutput>,
@@ -364,7 +364,12 @@ impl Core {
 
     /// A registration that found `queued` others waiting: answered early with a short TTL, before any
     /// look at the database, so that duplicates succeed too (Q184693).
-    pub(super) fn overflow(&mut self, request: Request, queued: u32, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn overflow(
+        &mut self,
+        request: NameRequest,
+        queued: u32,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         let Some(ttl) = early_ttl(&self.profile, queued) else {
             return self.drop_request(&request, out);
         };

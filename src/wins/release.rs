@@ -7,7 +7,7 @@ use super::core::Core;
 use super::io::{About, WinsEvent, WinsOutput};
 use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::drop_lapsed;
-use super::reply::Request;
+use super::reply::NameRequest;
 use crate::base::{Now, Outbox};
 use crate::wire::Suffix;
 use crate::wire::name_service::Rcode;
@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 
 /// What a release comes to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Decision {
+enum ReleaseDecision {
     /// Positive answer, nothing changes.
     Nothing,
     /// The same, and the event log says why.
@@ -28,26 +28,30 @@ enum Decision {
     DropMember,
 }
 
-fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> Decision {
+fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
     if stored.is_static() {
-        return if stored.kind.is_held() { Decision::Nothing } else { Decision::Refuse };
+        return if stored.kind.is_held() {
+            ReleaseDecision::Nothing
+        } else {
+            ReleaseDecision::Refuse
+        };
     }
     if stored.kind.is_group() != group {
-        return Decision::Ignore(WinsEvent::ReleaseTypeMismatch);
+        return ReleaseDecision::Ignore(WinsEvent::ReleaseTypeMismatch);
     }
     // Members of a normal group are not recorded, so any of them may speak for it.
     if stored.kind == NameKind::Group {
-        return Decision::GiveUp;
+        return ReleaseDecision::GiveUp;
     }
     if !stored.has_address(from) {
-        return Decision::Ignore(WinsEvent::ReleaseAddressMismatch);
+        return ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch);
     }
-    if stored.members.len() > 1 { Decision::DropMember } else { Decision::GiveUp }
+    if stored.members.len() > 1 { ReleaseDecision::DropMember } else { ReleaseDecision::GiveUp }
 }
 
 impl Core {
     /// A release request.
-    pub(super) fn release(&mut self, request: Request, now: Now, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn release(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
         let own = self.own;
         let stored = self.names.get(&request.name, &request.scope).cloned();
         let mut stored = match stored {
@@ -60,14 +64,14 @@ impl Core {
         drop_lapsed(&mut stored, own, now.wall);
         let from = *request.from.ip();
         let whole = match decide(&stored, request.nb_flags.is_group(), from) {
-            Decision::Nothing => return self.answer(&request, Rcode::Ok, out),
-            Decision::Refuse => return self.answer(&request, Rcode::Active, out),
-            Decision::Ignore(event) => {
+            ReleaseDecision::Nothing => return self.answer(&request, Rcode::Ok, out),
+            ReleaseDecision::Refuse => return self.answer(&request, Rcode::Active, out),
+            ReleaseDecision::Ignore(event) => {
                 self.log_about(event, About::name(request.name, from), out);
                 return self.answer(&request, Rcode::Ok, out);
             }
-            Decision::GiveUp => true,
-            Decision::DropMember => false,
+            ReleaseDecision::GiveUp => true,
+            ReleaseDecision::DropMember => false,
         };
         // A replica is taken over, so that its true owner hears of the release.
         if stored.owner != own {

@@ -16,7 +16,7 @@ const REQUEST_ADDRESSES_MAX: usize = 25;
 
 /// A registration, refresh or release as it came.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Request {
+pub(super) struct NameRequest {
     pub(super) from: SocketAddrV4,
     pub(super) id: u16,
     pub(super) flags: Flags,
@@ -32,9 +32,9 @@ pub(super) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
     packet.additional.as_ref().is_some_and(|record| record.entries().len() > REQUEST_ADDRESSES_MAX)
 }
 
-impl Request {
+impl NameRequest {
     /// The request in a decoded packet, `None` if it lacks the parts that RFC 1002 4.2.2 gives it.
-    pub(super) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<Request> {
+    pub(super) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
         let what = match packet.flags.opcode() {
             Opcode::Registration | Opcode::MultihomedRegistration => RequestKind::Registration,
             Opcode::Refresh | Opcode::RefreshAlternate => RequestKind::Refresh,
@@ -57,7 +57,7 @@ impl Request {
             return None;
         }
         let entry = entries.next()?;
-        Some(Request {
+        Some(NameRequest {
             from,
             id: packet.id,
             flags: packet.flags,
@@ -94,7 +94,12 @@ impl Request {
 
 impl Core {
     /// Answers a registration, refresh or release. A positive answer tells when to refresh (Q154409).
-    pub(super) fn answer(&mut self, request: &Request, code: Rcode, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn answer(
+        &mut self,
+        request: &NameRequest,
+        code: Rcode,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         let renewal = self.profile.renewal_interval.secs();
         let ttl = if code == Rcode::Ok { renewal.min(u64::from(u32::MAX)) as u32 } else { 0 };
         self.answer_with_ttl(request, code, ttl, out);
@@ -103,12 +108,12 @@ impl Core {
     /// The same with another TTL.
     pub(super) fn answer_with_ttl(
         &mut self,
-        request: &Request,
+        request: &NameRequest,
         code: Rcode,
         ttl: u32,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let Request { id, name, scope, .. } = request;
+        let NameRequest { id, name, scope, .. } = request;
         let bytes = out.write(|buf| match request.what {
             RequestKind::Release => {
                 compose::release_response(*id, code, name, scope, request.entry(), buf);
@@ -128,20 +133,20 @@ impl Core {
     /// Tells the client to wait while `addresses` stored addresses are asked (RFC 1002 4.2.16).
     pub(super) fn answer_wack(
         &self,
-        request: &Request,
+        request: &NameRequest,
         addresses: usize,
         out: &mut Outbox<WinsOutput>,
     ) {
         let profile = &self.profile;
         let per_address = profile.wack_ttl_per_address.saturating_mul(addresses as u32);
         let seconds = profile.wack_ttl.saturating_add(per_address);
-        let Request { id, name, scope, flags, .. } = request;
+        let NameRequest { id, name, scope, flags, .. } = request;
         let bytes = out.write(|buf| compose::wack(*id, name, scope, seconds, *flags, buf));
         out.push(WinsOutput::Send { to: request.from, bytes, after_commit: false });
     }
 
     /// Lets a request fall; the client repeats it.
-    pub(super) fn drop_request(&mut self, request: &Request, out: &mut Outbox<WinsOutput>) {
+    pub(super) fn drop_request(&mut self, request: &NameRequest, out: &mut Outbox<WinsOutput>) {
         self.counters.dropped += 1;
         let (request, name) = (request.what, request.name);
         self.observe(Observation::Dropped { request, name }, out);

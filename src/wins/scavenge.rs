@@ -64,7 +64,7 @@ pub(super) struct Scavenger {
 
 /// What one expired record comes to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Step {
+enum Expiry {
     Release,
     Entomb,
     Delete,
@@ -281,8 +281,8 @@ impl Pass {
         let step = self.step_for(ctx.core, stored, ctx.now);
         let own = stored.owner == ctx.core.own;
         match step {
-            Step::Leave => {}
-            Step::Verify => {
+            Expiry::Leave => {}
+            Expiry::Verify => {
                 let (owner, mut record) = (stored.owner, stored.clone());
                 if ctx.core.profile.scavenge_raises_replicas {
                     // The fault Q187555: our number under the owner's name.
@@ -294,19 +294,19 @@ impl Pass {
                 }
                 *self.to_verify.entry(owner).or_default() += 1;
             }
-            Step::Delete => {
+            Expiry::Delete => {
                 let count = if own { &mut self.deleted_own } else { &mut self.deleted_replicas };
                 *count += 1;
                 ctx.core.delete(name, scope, ctx.out);
             }
-            Step::Release => {
+            Expiry::Release => {
                 let mut record = stored.clone();
                 record.state = RecordState::Released;
                 record.stamp = ctx.now.wall + ctx.core.profile.extinction_interval;
                 self.released += 1;
                 ctx.core.put(record, ctx.out);
             }
-            Step::Entomb => {
+            Expiry::Entomb => {
                 let mut record = stored.clone();
                 let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
                 record.state = RecordState::Tombstone;
@@ -319,23 +319,23 @@ impl Pass {
         true
     }
 
-    fn step_for(&self, core: &Core, stored: &NameRecord, now: Now) -> Step {
+    fn step_for(&self, core: &Core, stored: &NameRecord, now: Now) -> Expiry {
         let profile = &core.profile;
         let uptime = now.time.since(core.started);
         let old_enough = uptime >= profile.replica_tombstones_wait;
         let own = stored.owner == core.own;
         match (own, stored.state) {
-            (_, RecordState::Active) if stored.is_static() => Step::Leave,
-            (false, RecordState::Active) => Step::Verify,
-            _ if self.wanted.verify_only => Step::Leave,
-            (true, RecordState::Active) => Step::Release,
-            (true, RecordState::Released) => Step::Entomb,
+            (_, RecordState::Active) if stored.is_static() => Expiry::Leave,
+            (false, RecordState::Active) => Expiry::Verify,
+            _ if self.wanted.verify_only => Expiry::Leave,
+            (true, RecordState::Active) => Expiry::Release,
+            (true, RecordState::Released) => Expiry::Entomb,
             (true, RecordState::Tombstone) if profile.own_tombstones_wait && !old_enough => {
-                Step::Leave
+                Expiry::Leave
             }
-            (true, RecordState::Tombstone) => Step::Delete,
-            (false, _) if old_enough || self.wanted.force => Step::Delete,
-            (false, _) => Step::Leave,
+            (true, RecordState::Tombstone) => Expiry::Delete,
+            (false, _) if old_enough || self.wanted.force => Expiry::Delete,
+            (false, _) => Expiry::Leave,
         }
     }
 }

@@ -14,7 +14,7 @@ use super::partners::{Partner, list_prevents_start};
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_a_host};
 use super::replication::Replication;
-use super::reply::{Request, too_many_addresses};
+use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
 use crate::base::{Machine, Now, Outbox, SimTime, Stream, earliest};
 use crate::wire::NetbiosName;
@@ -35,7 +35,7 @@ pub struct WinsConfig {
 
 /// What the store held when it was opened.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Loaded {
+pub struct LoadedStore {
     /// All records.
     pub records: Vec<NameRecord>,
     /// Maxima of other owners ([`super::StoreOp::OwnerMaximum`]).
@@ -85,7 +85,7 @@ impl WinsServer {
     ///
     /// The version counter starts above the reserve, so that no version lost to a power cut is used
     /// again.
-    pub fn load(&mut self, loaded: Loaded) {
+    pub fn load(&mut self, loaded: LoadedStore) {
         for record in loaded.records {
             self.core.names.put(record);
         }
@@ -219,7 +219,7 @@ impl WinsServer {
                 let (name, peer) = (packet.name().map(|(&name, _)| name), Some(*from.ip()));
                 self.core.log_about(WinsEvent::TooManyAddresses, About { name, peer }, out);
             }
-            _ => match Request::from_packet(packet, from) {
+            _ => match NameRequest::from_packet(packet, from) {
                 None => self.malformed(from, out),
                 Some(request) if opcode == Opcode::Release => self.core.release(request, now, out),
                 Some(request) => match queued {

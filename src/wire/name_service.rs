@@ -127,7 +127,7 @@ pub struct Question {
 
 /// A resource record.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Record<'a> {
+pub struct ResourceRecord<'a> {
     /// The name, `None` when the packet points at its first name (0xC00C), as a rule the question's,
     /// instead of repeating it.
     pub name: Option<(NetbiosName, ScopeId)>,
@@ -137,7 +137,7 @@ pub struct Record<'a> {
     pub class: u16,
     /// Seconds.
     pub ttl: u32,
-    /// The data as they came: see [`Record::entries`].
+    /// The data as they came: see [`ResourceRecord::entries`].
     pub rdata: &'a [u8],
 }
 
@@ -151,14 +151,14 @@ pub struct NamePacket<'a> {
     /// The question, in requests.
     pub question: Option<Question>,
     /// The answer, in responses.
-    pub answer: Option<Record<'a>>,
+    pub answer: Option<ResourceRecord<'a>>,
     /// Whether the header counts the answer. Microsoft's servers append a record to "no such name" and count
     /// none, as RFC 1002 4.2.14 draws it.
     pub answer_is_counted: bool,
     /// The authority record, in redirects alone.
-    pub authority: Option<Record<'a>>,
+    pub authority: Option<ResourceRecord<'a>>,
     /// The additional record, in registrations, refreshes, releases and redirects.
-    pub additional: Option<Record<'a>>,
+    pub additional: Option<ResourceRecord<'a>>,
     /// Bytes after the last record, kept as they came.
     pub trailing: &'a [u8],
 }
@@ -380,7 +380,7 @@ impl NbEntry {
     }
 }
 
-impl<'a> Record<'a> {
+impl<'a> ResourceRecord<'a> {
     /// The address entries of an NB record, in order. A partial entry at the end is skipped.
     #[inline]
     pub fn entries(&self) -> impl ExactSizeIterator<Item = NbEntry> + Clone + use<'a> {

@@ -12,7 +12,7 @@ mod frame;
 mod record;
 
 pub use frame::{FrameError, FrameReader};
-pub use record::{Member, ReplicaAddresses, ReplicaRecord, ReplicaState, ReservedBytes};
+pub use record::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState, ReservedBytes};
 
 use std::net::Ipv4Addr;
 use thiserror::Error;
@@ -41,14 +41,14 @@ pub struct Message {
     /// The receiver's handle, 0 in a start request.
     pub handle: u32,
     /// What it says.
-    pub body: Body,
+    pub body: ReplicationBody,
     /// Bytes after the body's last field: 21 in start messages, 24 in stops, none in others.
     pub padding: Vec<u8>,
 }
 
 /// What a message says.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Body {
+pub enum ReplicationBody {
     /// Message type 0: opens an association.
     StartRequest(Start),
     /// Message type 1: accepts it.
@@ -159,44 +159,44 @@ impl Message {
     /// A start request: `sender_handle` is the handle the peer shall use.
     pub fn start_request(sender_handle: u32, minor: u16) -> Message {
         let start = Start { sender_handle, major: VERSION_MAJOR, minor };
-        Message::padded(0, Body::StartRequest(start), codec::START_PADDING)
+        Message::padded(0, ReplicationBody::StartRequest(start), codec::START_PADDING)
     }
 
     /// The answer to a start request that carried `handle`.
     pub fn start_response(handle: u32, sender_handle: u32, minor: u16) -> Message {
         let start = Start { sender_handle, major: VERSION_MAJOR, minor };
-        Message::padded(handle, Body::StartResponse(start), codec::START_PADDING)
+        Message::padded(handle, ReplicationBody::StartResponse(start), codec::START_PADDING)
     }
 
     /// The end of an association.
     pub fn stop(handle: u32, reason: StopReason) -> Message {
-        Message::padded(handle, Body::Stop(reason), codec::STOP_PADDING)
+        Message::padded(handle, ReplicationBody::Stop(reason), codec::STOP_PADDING)
     }
 
     /// An owner-version map request.
     pub fn map_request(handle: u32) -> Message {
-        Message::padded(handle, Body::MapRequest, 0)
+        Message::padded(handle, ReplicationBody::MapRequest, 0)
     }
 
     /// An owner-version map.
     pub fn map_response(handle: u32, owners: Vec<OwnerRecord>) -> Message {
-        Message::padded(handle, Body::MapResponse { owners, reserved: 0 }, 0)
+        Message::padded(handle, ReplicationBody::MapResponse { owners, reserved: 0 }, 0)
     }
 
     /// A request for the records of one owner with versions `wanted.version_min` to
     /// `wanted.version_max`.
     pub fn records_request(handle: u32, wanted: OwnerRecord) -> Message {
-        Message::padded(handle, Body::RecordsRequest(wanted), 0)
+        Message::padded(handle, ReplicationBody::RecordsRequest(wanted), 0)
     }
 
     /// Records, as asked for.
     pub fn records_response(handle: u32, records: Vec<ReplicaRecord>) -> Message {
-        Message::padded(handle, Body::RecordsResponse(records), 0)
+        Message::padded(handle, ReplicationBody::RecordsResponse(records), 0)
     }
 
     /// An update notification.
     pub fn notification(handle: u32, notification: Notification) -> Message {
-        Message::padded(handle, Body::Notification(notification), 0)
+        Message::padded(handle, ReplicationBody::Notification(notification), 0)
     }
 
     /// Whether bits 11 to 14 of the reserved word are set, as in every WINS message.
@@ -204,7 +204,7 @@ impl Message {
         self.reserved & HEADER_RESERVED == HEADER_RESERVED
     }
 
-    fn padded(handle: u32, body: Body, padding: usize) -> Message {
+    fn padded(handle: u32, body: ReplicationBody, padding: usize) -> Message {
         Message { reserved: HEADER_RESERVED, handle, body, padding: vec![0; padding] }
     }
 }

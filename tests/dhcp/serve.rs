@@ -20,7 +20,7 @@ use std::time::{Duration, Instant, SystemTime};
 use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
 use winstorm::dhcp::{
     AddressRange, CLIENT_PORT, Destination, DhcpConfig, DhcpProfile, DhcpServer, LeaseFile,
-    OptionCode, Options, SERVER_PORT, ScopeConfig, ServerInput, ServerOutput, Subnet,
+    OptionCode, Options, SERVER_PORT, ScopeConfig, ScopeSubnet, ServerInput, ServerOutput,
 };
 
 /// How long an answer may be late. It also keeps the server from being faster than udhcpc opens its port.
@@ -77,7 +77,7 @@ fn config(address: Ipv4Addr, lease: SimDuration, probes: u8) -> DhcpConfig {
     };
     let profile = DhcpProfile { probes, ..DhcpProfile::w2k3() };
     let range = AddressRange::new(host(100), host(110));
-    let mut scope = ScopeConfig::new(Subnet::new(address, 24), range, &profile);
+    let mut scope = ScopeConfig::new(ScopeSubnet::new(address, 24), range, &profile);
     scope.lease = Some(lease);
     scope.options.set_address(OptionCode::Router, address);
     let mut options = Options::default();

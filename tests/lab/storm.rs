@@ -119,7 +119,7 @@ pub fn claimant(what: Ask, n: u32, source: Ipv4Addr) -> Ipv4Addr {
     if what == Ask::Member { Ipv4Addr::from_bits(0x0A80_0000 + n) } else { source }
 }
 
-impl kernel::World for Rig {
+impl kernel::Actors for Rig {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if self.world.on_event(event, kernel).is_some() {
             self.volley(kernel);

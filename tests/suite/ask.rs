@@ -16,8 +16,8 @@ use winstorm::wire::name_service::{
 };
 use winstorm::wire::name_service::{NameFlags, TYPE_NBSTAT};
 use winstorm::wire::replication::{
-    Body, FrameReader, Member, Message, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
-    StopReason,
+    FrameReader, Message, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
+    ReplicaState, ReplicationBody, StopReason,
 };
 use winstorm::wire::{NetbiosName, ScopeId};
 
@@ -587,12 +587,12 @@ impl Line {
     fn open(&mut self, owners: &[OwnerRecord]) {
         self.accept();
         let request = self.receive().expect("a map request");
-        assert_eq!((&request.body, request.handle), (&Body::MapRequest, 77));
+        assert_eq!((&request.body, request.handle), (&ReplicationBody::MapRequest, 77));
         self.send(&Message::map_response(self.handle, owners.to_vec()));
     }
 
     fn accept(&mut self) {
-        let Body::StartRequest(start) = self.receive().expect("a start").body else {
+        let ReplicationBody::StartRequest(start) = self.receive().expect("a start").body else {
             panic!("no start request")
         };
         self.handle = start.sender_handle;
@@ -602,7 +602,7 @@ impl Line {
     /// What is wanted next; `None` for a stop or the end.
     fn wanted(&mut self) -> Option<OwnerRecord> {
         match self.receive()?.body {
-            Body::RecordsRequest(wanted) => Some(wanted),
+            ReplicationBody::RecordsRequest(wanted) => Some(wanted),
             _ => None,
         }
     }
@@ -638,7 +638,7 @@ fn unique(text: &str, version: u64, last: u8) -> ReplicaRecord {
 /// Two owners, four records, the second owner's in two parts.
 fn honest(line: &mut Line) {
     line.open(&[OwnerRecord::new(A, 0, 5), OwnerRecord::new(B, 0, 9)]);
-    let members = vec![Member { owner: A, address: Ipv4Addr::new(10, 1, 0, 9) }];
+    let members = vec![ReplicaMember { owner: A, address: Ipv4Addr::new(10, 1, 0, 9) }];
     let group = ReplicaAddresses::SpecialGroup(members);
     let mut tombstone = unique("GONE", 8, 3);
     tombstone.state = ReplicaState::Tombstone;
@@ -656,7 +656,7 @@ fn honest(line: &mut Line) {
         assert_eq!(line.wanted(), Some(wanted));
         line.send(&Message::records_response(line.handle, records));
     }
-    assert_eq!(line.receive().expect("a stop").body, Body::Stop(StopReason::Normal));
+    assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
 }
 
 #[test]
@@ -725,7 +725,7 @@ fn one_owner_is_pulled_alone() {
         line.open(&[OwnerRecord::new(A, 0, 5), OwnerRecord::new(B, 0, 9)]);
         assert_eq!(line.wanted(), Some(OwnerRecord::new(B, 1, 9)));
         line.send(&Message::records_response(line.handle, vec![unique("LAST", 9, 1)]));
-        assert_eq!(line.receive().expect("a stop").body, Body::Stop(StopReason::Normal));
+        assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
     });
     let (out, _) = pull(0, &port, &["--owner", "10.0.0.2"]);
     assert!(out.contains("records: 1\n"), "{out}");
@@ -733,7 +733,7 @@ fn one_owner_is_pulled_alone() {
 
     let (port, peer) = partner(|line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
-        assert_eq!(line.receive().expect("a stop").body, Body::Stop(StopReason::Normal));
+        assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
     });
     let (_, err) = pull(1, &port, &["--owner", "10.0.0.2"]);
     assert!(err.contains("nothing of owner 10.0.0.2"), "{err}");
@@ -794,9 +794,11 @@ fn a_lying_peer_costs_little() {
         line.receive();
     });
     lie("version 3.0", &[], |line| {
-        let Body::StartRequest(start) = line.receive().expect("a start").body else { return };
+        let ReplicationBody::StartRequest(start) = line.receive().expect("a start").body else {
+            return;
+        };
         let mut answer = Message::start_response(start.sender_handle, 1, 0);
-        if let Body::StartResponse(start) = &mut answer.body {
+        if let ReplicationBody::StartResponse(start) = &mut answer.body {
             start.major = 3;
         }
         line.send(&answer);

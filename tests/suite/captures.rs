@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use winstorm::base::{SimDuration, SimTime};
 use winstorm::net::{PacketHeader, TcpSegment, Transport};
-use winstorm::report::pcapng::{CaptureWriter, CapturedPacket, InterfaceId, SEGMENT_LEN_MAX};
+use winstorm::report::pcapng::{CaptureInterface, CaptureWriter, CapturedPacket, SEGMENT_LEN_MAX};
 use winstorm::scenario::EPOCH_UNIX_S;
 use winstorm::wire::name_service::peek;
 use winstorm::wire::replication::{Message, ReplicaAddresses, ReplicaRecord};
@@ -25,7 +25,7 @@ struct Capture {
     _folder: tempfile::TempDir,
     path: PathBuf,
     writer: CaptureWriter<BufWriter<std::fs::File>>,
-    lan: InterfaceId,
+    lan: CaptureInterface,
     time: SimTime,
     packets: u16,
 }

@@ -8,7 +8,7 @@ use winstorm::base::SimDuration;
 use winstorm::cluster::world::ClusterNews;
 use winstorm::cluster::world::{ClusterWorld, ClusteredHost};
 use winstorm::cluster::{
-    ClusterProfile, Control, GroupId, NodeId, Observation, ResourceId, ResourceState,
+    ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState, Sighting,
 };
 use winstorm::sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
 use winstorm::sim::{Death, HostId, What};
@@ -22,7 +22,7 @@ fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
             ClusterNews::ResourceRuns { resource: r, runs: false } if r == resource => {
                 down = down.or(Some(happening.at));
             }
-            ClusterNews::Observed(Observation::Resource {
+            ClusterNews::Observed(Sighting::Resource {
                 resource: r,
                 state: ResourceState::Online,
             }) if r == resource => {

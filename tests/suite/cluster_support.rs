@@ -49,7 +49,7 @@ pub struct Inner {
     pub world: World,
 }
 
-impl kernel::World for Inner {
+impl kernel::Actors for Inner {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let left = self.world.on_event(event, kernel);
         assert!(left.is_none(), "nobody directs this world: {left:?}");

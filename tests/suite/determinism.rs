@@ -14,7 +14,7 @@ use winstorm::measure::RunResult;
 use winstorm::net::{Capture, Frame};
 use winstorm::scenario::{Plan, load_file, parse_moment};
 use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::trace::{Observer, Recording};
+use winstorm::sim::trace::{Observer, RunTrace};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
@@ -121,8 +121,8 @@ fn a_run_that_stops_early_is_the_beginning_of_the_whole() {
 // Should a run ever not be deterministic.
 
 /// A run's events, kept.
-fn recorded(plan: &Arc<Plan>, seed: u64, until: SimTime) -> Recording {
-    let mut recording = Recording::default();
+fn recorded(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunTrace {
+    let mut recording = RunTrace::default();
     let mut keep = |line: &TraceLine<'_>| recording.dispatched(line.dispatched);
     let options = RunOptions {
         seed: Some(seed),
@@ -172,7 +172,7 @@ struct PassingTheBall<'a> {
     drift: &'a AtomicU64,
 }
 
-impl kernel::World for PassingTheBall<'_> {
+impl kernel::Actors for PassingTheBall<'_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         self.passes += 1;
         // The planted fault: something that is not the same in every run.
@@ -190,7 +190,7 @@ fn planted_state_from_outside_is_found_with_its_cause() {
         let (a, _) = (kernel.add_actor(), kernel.add_actor());
         kernel.schedule(SimTime::ZERO, a, 0);
         let (mut world, mut seen) =
-            (PassingTheBall { passes: 0, drift: &drift }, Recording::default());
+            (PassingTheBall { passes: 0, drift: &drift }, RunTrace::default());
         let end = SimTime::ZERO + SimDuration::from_mins(1);
         kernel.run_observed(end, &mut world, &mut seen);
         (kernel.digest(), seen)

@@ -3,7 +3,8 @@
 use crate::net_support::{TwoSites, at_ms, ms};
 use winstorm::base::{Odds, SimTime};
 use winstorm::net::{
-    DropCause, Impairment, MediumConfig, Members, RouterConfig, Rule, RuleEffect, RuleId, RuleScope,
+    DropCause, Impairment, MediumConfig, RouterConfig, Rule, RuleEffect, RuleId, RuleScope,
+    SideMembers,
 };
 
 const HALF: Odds = Odds { numerator: 1, denominator: 2 };
@@ -114,8 +115,8 @@ fn corruption() {
 #[test]
 fn a_partition_of_subnets_both_ways() {
     let sides = |both_ways| RuleEffect::Partition {
-        from: Members::subnet(south()),
-        to: Members::subnet(north()),
+        from: SideMembers::subnet(south()),
+        to: SideMembers::subnet(north()),
         both_ways,
     };
     let (net, rule) = with_rule(sides(true));
@@ -130,8 +131,8 @@ fn a_partition_of_subnets_both_ways() {
 fn a_partition_of_hosts_cuts_unicast_and_broadcast() {
     let mut net = TwoSites::new(1, wan());
     let host = |net: &TwoSites, i: usize| net.lab.world.network.interface(net.hosts[i]).2;
-    let from = Members::host(host(&net, 0));
-    let to = Members { subnets: vec![], hosts: vec![host(&net, 1), host(&net, 3)] };
+    let from = SideMembers::host(host(&net, 0));
+    let to = SideMembers { subnets: vec![], hosts: vec![host(&net, 1), host(&net, 3)] };
     let effect = RuleEffect::Partition { from, to, both_ways: false };
     let (begin, end) = (SimTime::ZERO, SimTime::MAX);
     let id = net.lab.world.network.add_rule(Rule { name: "cut".into(), begin, end, effect });

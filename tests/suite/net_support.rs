@@ -9,7 +9,7 @@ use winstorm::net::{
     Capture, Delivery, DropCause, Frame, InterfaceId, LinkId, MediumConfig, MediumCounters,
     NETWORK_EVENT, Network, PacketHeader, Prefix, RouterConfig, RouterId, SubnetId,
 };
-use winstorm::sim::kernel::{Kernel, World};
+use winstorm::sim::kernel::{Actors, Kernel};
 
 /// What a host heard: when, who, and the first four bytes as a number.
 pub type Heard = (SimTime, ActorId, u32);
@@ -40,7 +40,7 @@ pub struct TwoSites {
     pub hosts: Vec<InterfaceId>,
 }
 
-impl World for Net {
+impl Actors for Net {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if event.payload & NETWORK_EVENT == 0 {
             if let Some(mut action) = self.actions[event.payload as usize].take() {

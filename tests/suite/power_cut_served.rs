@@ -21,9 +21,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
 use winstorm::sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
 use winstorm::wins::{
-    Checkpoint, CommitMode, Loaded, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
-    RecordState, StoreError, StoreOp, StoreOptions, StreamId, VersionId, WinsConfig, WinsInput,
-    WinsOutput, WinsProfile, WinsServer, WinsStore,
+    CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
+    RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
+    WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm::wire::name_service::compose::{self, Claim};
 use winstorm::wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, Rcode};
@@ -95,7 +95,7 @@ struct World {
     backups: usize,
     commits: usize,
     /// A checkpoint that runs beside the next commit.
-    moving: Option<Checkpoint>,
+    moving: Option<StoreCheckpoint>,
 }
 
 enum Carried {

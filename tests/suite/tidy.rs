@@ -3,7 +3,7 @@
 //! The checks read the source as text, line by line, without comments and string literals. Every exception
 //! stands in a table here, with its reason; one that is not needed any more is a failure too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -430,6 +430,43 @@ fn the_check_of_edges_sees_an_edge() {
     assert!(objection("wire", "base").is_none());
     assert!(has_word("let x: HashMap<u8, u8>;", "HashMap"));
     assert!(!has_word("let x: MyHashMapping;", "HashMap"));
+}
+
+/// The types that these lines declare. What a trait or an `impl` calls `type` is named by the trait, and what
+/// `layout!` is given was declared before.
+fn types_in(lines: &[String]) -> Vec<&str> {
+    let mut names = Vec::new();
+    let mut before = ["", ""];
+    for line in lines {
+        for word in
+            line.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|it| !it.is_empty())
+        {
+            let declares = match before {
+                ["layout", _] => false,
+                [_, "type"] => !line.starts_with(' '),
+                [_, last] => ["struct", "enum", "trait", "index_type"].contains(&last),
+            };
+            names.extend((declares && word.starts_with(char::is_uppercase)).then_some(word));
+            before = [before[1], word];
+        }
+    }
+    names
+}
+
+/// Whoever searches for a type finds one, and nobody has to read the imports to know which is meant.
+#[test]
+fn no_two_types_have_one_name() {
+    let mut homes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for path in files(&["src"], &[".rs"]) {
+        for name in types_in(&without_tests(&path)) {
+            homes.entry(name.to_string()).or_default().push(shown(&path, "src"));
+        }
+    }
+    assert!(homes.len() > 500, "only {} types seen: the check reads nothing", homes.len());
+    let mut nodes = homes.get("Node").into_iter().flatten();
+    assert!(nodes.all(|file| file.starts_with("cluster/")), "a node is a member of a cluster");
+    homes.retain(|_, files| files.len() > 1);
+    assert!(homes.is_empty(), "name each for what it is: {homes:#?}");
 }
 
 #[test]

@@ -10,8 +10,8 @@ use winstorm::wire::name_service::{
     self, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode,
 };
 use winstorm::wire::replication::{
-    FrameError, FrameReader, Member, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaRecord,
-    ReplicationError,
+    FrameError, FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaMember,
+    ReplicaRecord, ReplicationError,
 };
 use winstorm::wire::{NetbiosName, ScopeId};
 
@@ -270,7 +270,7 @@ fn record_sizes_are_48_bytes_and_8_more_a_member() {
     assert_eq!(response_len(vec![unique.clone()]) - empty, 48);
     assert_eq!(response_len(vec![group]) - empty, 48);
     for n in 0..=25 {
-        let members = vec![Member { owner: address, address }; n];
+        let members = vec![ReplicaMember { owner: address, address }; n];
         let special = plain_record(1, ReplicaAddresses::SpecialGroup(members.clone()));
         let multihomed = plain_record(1, ReplicaAddresses::Multihomed(members));
         assert_eq!(response_len(vec![special]) - empty, 48 + 8 * n);

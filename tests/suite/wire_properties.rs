@@ -11,12 +11,12 @@ use proptest::sample::{Index, select};
 use std::net::Ipv4Addr;
 use winstorm::wire::name_service::compose::{self, Claim};
 use winstorm::wire::name_service::{
-    CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode, Record,
-    TYPE_NB, peek,
+    CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode,
+    ResourceRecord, TYPE_NB, peek,
 };
 use winstorm::wire::replication::{
-    Body, FrameReader, Member, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord,
-    ReplicaState, Start, StopReason,
+    FrameReader, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember,
+    ReplicaRecord, ReplicaState, ReplicationBody, Start, StopReason,
 };
 use winstorm::wire::{NetbiosName, ScopeId, Suffix};
 
@@ -53,9 +53,9 @@ struct OwnedRecord {
 }
 
 impl OwnedRecord {
-    fn borrow(&self) -> Record<'_> {
+    fn borrow(&self) -> ResourceRecord<'_> {
         let (rr_type, class, ttl) = self.words;
-        Record { name: self.name.clone(), rr_type, class, ttl, rdata: &self.rdata }
+        ResourceRecord { name: self.name.clone(), rr_type, class, ttl, rdata: &self.rdata }
     }
 }
 
@@ -181,7 +181,8 @@ fn owner_record() -> impl Strategy<Value = OwnerRecord> {
 
 fn replica_addresses() -> impl Strategy<Value = ReplicaAddresses> {
     let members = || {
-        let member = (address(), address()).prop_map(|(owner, address)| Member { owner, address });
+        let member =
+            (address(), address()).prop_map(|(owner, address)| ReplicaMember { owner, address });
         vec(member, 0..30)
     };
     prop_oneof![
@@ -209,7 +210,7 @@ fn replica_record() -> impl Strategy<Value = ReplicaRecord> {
     )
 }
 
-fn body() -> impl Strategy<Value = Body> {
+fn body() -> impl Strategy<Value = ReplicationBody> {
     let owners = || vec(owner_record(), 0..6);
     let start = || {
         any::<(u32, u16, u16)>().prop_map(|(sender_handle, major, minor)| Start {
@@ -219,23 +220,28 @@ fn body() -> impl Strategy<Value = Body> {
         })
     };
     prop_oneof![
-        start().prop_map(Body::StartRequest),
-        start().prop_map(Body::StartResponse),
-        any::<u32>().prop_map(|code| Body::Stop(StopReason::from_code(code))),
-        Just(Body::MapRequest),
+        start().prop_map(ReplicationBody::StartRequest),
+        start().prop_map(ReplicationBody::StartResponse),
+        any::<u32>().prop_map(|code| ReplicationBody::Stop(StopReason::from_code(code))),
+        Just(ReplicationBody::MapRequest),
         (owners(), any::<u32>())
-            .prop_map(|(owners, reserved)| Body::MapResponse { owners, reserved }),
-        owner_record().prop_map(Body::RecordsRequest),
-        vec(replica_record(), 0..6).prop_map(Body::RecordsResponse),
+            .prop_map(|(owners, reserved)| ReplicationBody::MapResponse { owners, reserved }),
+        owner_record().prop_map(ReplicationBody::RecordsRequest),
+        vec(replica_record(), 0..6).prop_map(ReplicationBody::RecordsResponse),
         (any::<(bool, bool)>(), owners(), address()).prop_map(
             |((propagate, persistent), owners, initiator)| {
-                Body::Notification(Notification { propagate, persistent, owners, initiator })
+                ReplicationBody::Notification(Notification {
+                    propagate,
+                    persistent,
+                    owners,
+                    initiator,
+                })
             }
         ),
         (10_u32.., vec(any::<u8>(), 0..40))
-            .prop_map(|(opcode, bytes)| Body::UnknownOpcode { opcode, bytes }),
+            .prop_map(|(opcode, bytes)| ReplicationBody::UnknownOpcode { opcode, bytes }),
         (4_u32.., vec(any::<u8>(), 0..40))
-            .prop_map(|(message_type, bytes)| Body::UnknownType { message_type, bytes }),
+            .prop_map(|(message_type, bytes)| ReplicationBody::UnknownType { message_type, bytes }),
     ]
 }
 
@@ -243,7 +249,10 @@ fn message() -> impl Strategy<Value = Message> {
     (any::<(u32, u32)>(), body(), vec(any::<u8>(), 0..30)).prop_map(
         |((reserved, handle), body, padding)| {
             // Unknown messages have no last field, so nothing comes after it.
-            let unknown = matches!(body, Body::UnknownOpcode { .. } | Body::UnknownType { .. });
+            let unknown = matches!(
+                body,
+                ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. }
+            );
             let padding = if unknown { Vec::new() } else { padding };
             Message { reserved, handle, body, padding }
         },
@@ -308,7 +317,7 @@ proptest! {
             answer: None,
             answer_is_counted: false,
             authority: None,
-            additional: Some(Record { name: None, rr_type, class, ttl, rdata: &rdata }),
+            additional: Some(ResourceRecord { name: None, rr_type, class, ttl, rdata: &rdata }),
             trailing: &[],
         };
         prop_assert_eq!(NamePacket::decode(&bytes), Ok(expected));

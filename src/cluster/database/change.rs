@@ -6,7 +6,7 @@ use crate::cluster::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
-use crate::registry::{Key, KeyPath};
+use crate::registry::{KeyPath, RegKey};
 use crate::wire::cluster::errors;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -81,14 +81,14 @@ impl Database {
             return Err(errors::QUORUM_RESOURCE);
         }
         let guid = self.resource_guid(resource);
-        let others = self.key("Resources").into_iter().flat_map(Key::keys);
+        let others = self.key("Resources").into_iter().flat_map(RegKey::keys);
         let mut dependencies = others.flat_map(|(_, key)| list(key, "Dependencies"));
         if dependencies.any(|on| on.eq_ignore_ascii_case(&guid)) {
             return Err(errors::HAS_DEPENDENTS);
         }
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
-        for (name, group) in self.key("Groups").into_iter().flat_map(Key::keys) {
+        for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
             changes.extend(without(&format!("Groups\\{name}"), group, "Contains", &guid));
         }
         Ok(changes)
@@ -204,14 +204,14 @@ impl Database {
         }
         let number = node.0.to_string();
         let mut changes = vec![DbChange::DeleteKey(format!("Nodes\\{number}"))];
-        for (name, key) in self.key("NetworkInterfaces").into_iter().flat_map(Key::keys) {
+        for (name, key) in self.key("NetworkInterfaces").into_iter().flat_map(RegKey::keys) {
             if key.value("Node").and_then(|value| value.as_text()) == Some(&number) {
                 changes.push(DbChange::DeleteKey(format!("NetworkInterfaces\\{name}")));
             }
         }
         let lists = [("Groups", "PreferredOwners"), ("Resources", "PossibleOwners")];
         for (above, value) in lists {
-            for (name, key) in self.key(above).into_iter().flat_map(Key::keys) {
+            for (name, key) in self.key(above).into_iter().flat_map(RegKey::keys) {
                 // A resource that only this node could run is left to nobody; an empty list would say
                 // everybody.
                 if above == "Resources" && list(key, value).eq([number.as_str()]) {
@@ -225,7 +225,7 @@ impl Database {
 }
 
 /// The change that takes an entry off a list, if it is on it.
-fn without(path: &str, key: &Key, name: &str, entry: &str) -> Option<DbChange> {
+fn without(path: &str, key: &RegKey, name: &str, entry: &str) -> Option<DbChange> {
     let is = |other: &&str| other.eq_ignore_ascii_case(entry);
     list(key, name).find(is)?;
     let rest = list(key, name).filter(|other| !is(other)).map(Into::into).collect();

@@ -1,6 +1,6 @@
 //! How a cluster, its groups and its resources stand in the hive.
 
-use super::guid::{Kind, guid};
+use super::guid::{GuidKind, guid};
 use crate::base::SimDuration;
 use crate::cluster::{
     ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkId, NetworkRole,
@@ -41,14 +41,14 @@ pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
 }
 
 /// Changes of one key.
-pub(super) struct Writer {
+pub(super) struct KeyWriter {
     key: String,
     changes: Vec<DbChange>,
 }
 
-impl Writer {
-    pub fn new(key: String) -> Writer {
-        Writer { changes: vec![DbChange::CreateKey(key.clone())], key }
+impl KeyWriter {
+    pub fn new(key: String) -> KeyWriter {
+        KeyWriter { changes: vec![DbChange::CreateKey(key.clone())], key }
     }
 
     pub fn set(&mut self, name: &str, data: DbData) {
@@ -94,7 +94,7 @@ pub(in super::super) fn is_about_setup(change: &DbChange) -> bool {
 
 /// The hive as setup leaves it.
 pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
-    let instance = guid(&config.name, Kind::Cluster, 0);
+    let instance = guid(&config.name, GuidKind::Cluster, 0);
     let value = |key: &str, name: &str, text: &str| DbChange::SetValue {
         key: key.into(),
         name: name.into(),
@@ -111,7 +111,7 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
         changes.extend(network_keys(config, &instance, NetworkId(number), network.role));
     }
     for name in TYPES {
-        let mut key = Writer::new(format!("ResourceTypes\\{name}"));
+        let mut key = KeyWriter::new(format!("ResourceTypes\\{name}"));
         key.text("DllName", "clusres.dll");
         key.millis("LooksAlivePollInterval", config.profile.looks_alive);
         key.millis("IsAlivePollInterval", config.profile.is_alive);
@@ -119,11 +119,12 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     }
     for (number, group) in (0..).zip(&config.groups) {
         changes.extend(group_keys(&instance, GroupId(number), group));
-        let mut inside = Writer::new(format!("Groups\\{}", guid(&instance, Kind::Group, number)));
+        let mut inside =
+            KeyWriter::new(format!("Groups\\{}", guid(&instance, GuidKind::Group, number)));
         let resources = (0..).zip(&config.resources).filter(|(_, r)| r.group.0 == number);
         inside.texts(
             "Contains",
-            resources.map(|(i, _)| guid(&instance, Kind::Resource, i)).collect(),
+            resources.map(|(i, _)| guid(&instance, GuidKind::Resource, i)).collect(),
         );
         changes.extend(inside.done());
     }
@@ -140,8 +141,8 @@ fn network_keys(
     id: NetworkId,
     role: NetworkRole,
 ) -> Vec<DbChange> {
-    let network = guid(instance, Kind::Network, u16::from(id.0));
-    let mut key = Writer::new(format!("Networks\\{network}"));
+    let network = guid(instance, GuidKind::Network, u16::from(id.0));
+    let mut key = KeyWriter::new(format!("Networks\\{network}"));
     key.text("Name", &config.networks[usize::from(id.0)].name);
     key.number(
         "Role",
@@ -157,8 +158,8 @@ fn network_keys(
         let addresses = config.node(node).map_or(&[][..], |node| &node.addresses);
         let Some(Some(address)) = addresses.get(usize::from(id.0)) else { continue };
         let number = u16::from(id.0) << 8 | u16::from(node.0);
-        let guid = guid(instance, Kind::Interface, number);
-        let mut key = Writer::new(format!("NetworkInterfaces\\{guid}"));
+        let guid = guid(instance, GuidKind::Interface, number);
+        let mut key = KeyWriter::new(format!("NetworkInterfaces\\{guid}"));
         key.text("Node", &node.0.to_string());
         key.text("Network", &network);
         key.text("Address", &address.to_string());
@@ -169,7 +170,7 @@ fn network_keys(
 
 /// The keys of a group, without the list of what it contains.
 pub(super) fn group_keys(instance: &str, id: GroupId, group: &GroupConfig) -> Vec<DbChange> {
-    let mut key = Writer::new(format!("Groups\\{}", guid(instance, Kind::Group, id.0)));
+    let mut key = KeyWriter::new(format!("Groups\\{}", guid(instance, GuidKind::Group, id.0)));
     key.text("Name", &group.name);
     key.number("PersistentState", u32::from(group.online_at_start));
     if !group.preferred_owners.is_empty() {
@@ -200,12 +201,12 @@ pub(super) fn resource_keys(
     id: ResourceId,
     resource: &ResourceConfig,
 ) -> Vec<DbChange> {
-    let path = format!("Resources\\{}", guid(instance, Kind::Resource, id.0));
-    let mut key = Writer::new(path.clone());
+    let path = format!("Resources\\{}", guid(instance, GuidKind::Resource, id.0));
+    let mut key = KeyWriter::new(path.clone());
     key.text("Name", &resource.name);
     key.text("Type", type_name(&resource.kind));
     if !resource.depends_on.is_empty() {
-        let guids = resource.depends_on.iter().map(|on| guid(instance, Kind::Resource, on.0));
+        let guids = resource.depends_on.iter().map(|on| guid(instance, GuidKind::Resource, on.0));
         key.texts("Dependencies", guids.collect());
     }
     if !resource.possible_owners.is_empty() {
@@ -237,7 +238,7 @@ pub(super) fn resource_keys(
     let mut changes = key.done();
     changes.extend(parameters(config, instance, &path, &resource.kind));
     if !resource.checkpoints.is_empty() {
-        let mut key = Writer::new(format!("{path}\\RegSync"));
+        let mut key = KeyWriter::new(format!("{path}\\RegSync"));
         for (number, checkpoint) in (1..).zip(&resource.checkpoints) {
             key.text(&checkpoint_name(number), checkpoint);
         }
@@ -252,7 +253,7 @@ fn parameters(
     path: &str,
     kind: &ResourceKind,
 ) -> Vec<DbChange> {
-    let mut key = Writer::new(format!("{path}\\Parameters"));
+    let mut key = KeyWriter::new(format!("{path}\\Parameters"));
     match kind {
         ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
             if let Some(disk) = config.disks.get(usize::from(disk.0)) {
@@ -264,7 +265,7 @@ fn parameters(
         }
         ResourceKind::IpAddress { address, network, netbios } => {
             key.text("Address", &address.to_string());
-            key.text("Network", &guid(instance, Kind::Network, u16::from(network.0)));
+            key.text("Network", &guid(instance, GuidKind::Network, u16::from(network.0)));
             key.number("EnableNetBIOS", u32::from(*netbios));
         }
         ResourceKind::NetworkName { name } => key.text("Name", name),
@@ -291,12 +292,12 @@ fn parameters(
 }
 
 fn quorum_key(config: &ClusterConfig, instance: &str) -> Vec<DbChange> {
-    let mut key = Writer::new("Quorum".into());
+    let mut key = KeyWriter::new("Quorum".into());
     key.number("MaxQuorumLogSize", config.profile.quorum_log_max);
     match config.quorum {
         QuorumKind::Disk(resource) => {
             key.text("Type", "Physical Disk");
-            key.text("Resource", &guid(instance, Kind::Resource, resource.0));
+            key.text("Resource", &guid(instance, GuidKind::Resource, resource.0));
             let at = usize::from(resource.0);
             if let Some(ResourceKind::PhysicalDisk { disk, .. }) =
                 config.resources.get(at).map(|resource| &resource.kind)

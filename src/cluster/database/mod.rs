@@ -29,7 +29,7 @@ mod tests;
 
 use crate::cluster::{ClusterConfig, DbChange, DbData};
 use crate::registry::{
-    Caller, Checks, Key, KeyPath, Registry, RegistryError, Restore, Value, is_name,
+    Caller, Checks, KeyPath, RegKey, Registry, RegistryError, Restore, Value, is_name,
 };
 pub(super) use layout::is_about_setup;
 
@@ -168,12 +168,12 @@ impl Database {
     }
 
     /// The hive's own key.
-    fn root(&self) -> &Key {
+    fn root(&self) -> &RegKey {
         self.hive.key(&hive_path()).expect("the hive is never without its key")
     }
 
     /// A key of the hive.
-    fn key(&self, path: &str) -> Option<&Key> {
+    fn key(&self, path: &str) -> Option<&RegKey> {
         path.split('\\').try_fold(self.root(), |key, name| key.key(name))
     }
 }

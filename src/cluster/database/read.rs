@@ -1,14 +1,14 @@
 //! The typed view: what the keys of the hive mean. A value of the wrong kind counts as missing, a thing
 //! whose key's name is no GUID of this cluster does not exist.
 
-use super::guid::{self, Kind};
+use super::guid::{self, GuidKind};
 use super::layout::NONE;
 use crate::base::SimDuration;
 use crate::cluster::{
     ClusterConfig, Database, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId, NodeSet,
     ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
-use crate::registry::{Key, KeyPath, Value};
+use crate::registry::{KeyPath, RegKey, Value};
 use std::net::Ipv4Addr;
 
 impl Database {
@@ -19,23 +19,23 @@ impl Database {
 
     /// The GUID of a group.
     pub fn group_guid(&self, group: GroupId) -> String {
-        guid::guid(self.instance(), Kind::Group, group.0)
+        guid::guid(self.instance(), GuidKind::Group, group.0)
     }
 
     /// The GUID of a resource: its key below `Resources`, and its folder on the quorum resource.
     pub fn resource_guid(&self, resource: ResourceId) -> String {
-        guid::guid(self.instance(), Kind::Resource, resource.0)
+        guid::guid(self.instance(), GuidKind::Resource, resource.0)
     }
 
     /// The nodes of the cluster: those that were not evicted.
     pub fn nodes(&self) -> NodeSet {
-        let nodes = self.key("Nodes").into_iter().flat_map(Key::keys);
+        let nodes = self.key("Nodes").into_iter().flat_map(RegKey::keys);
         nodes.filter_map(|(name, _)| node(name)).collect()
     }
 
     /// The groups by number.
     pub fn groups(&self) -> Vec<(GroupId, GroupConfig)> {
-        let keys = self.key("Groups").into_iter().flat_map(Key::keys);
+        let keys = self.key("Groups").into_iter().flat_map(RegKey::keys);
         let named = keys.filter_map(|(name, key)| Some((guid::group(self.instance(), name)?, key)));
         let mut groups: Vec<_> = named.map(|(id, key)| (id, group(key))).collect();
         groups.sort_by_key(|(id, _)| *id);
@@ -45,7 +45,7 @@ impl Database {
     /// The resources by number: those that belong to a group. Disks and networks are those of `config`.
     pub fn resources(&self, config: &ClusterConfig) -> Vec<(ResourceId, ResourceConfig)> {
         let mut resources = Vec::new();
-        for (name, group) in self.key("Groups").into_iter().flat_map(Key::keys) {
+        for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
             let Some(id) = guid::group(self.instance(), name) else { continue };
             for name in list(group, "Contains") {
                 let Some(resource) = guid::resource(self.instance(), name) else { continue };
@@ -67,7 +67,7 @@ impl Database {
     ) -> Option<ResourceConfig> {
         let guid = self.resource_guid(resource);
         let key = self.key("Resources")?.key(&guid)?;
-        let holds = |group: &Key| list(group, "Contains").any(|g| g.eq_ignore_ascii_case(&guid));
+        let holds = |group: &RegKey| list(group, "Contains").any(|g| g.eq_ignore_ascii_case(&guid));
         let mut groups = self.key("Groups")?.keys();
         let group = groups.find_map(|(name, group)| {
             holds(group).then(|| guid::group(self.instance(), name)).flatten()
@@ -88,7 +88,7 @@ impl Database {
 
     /// Every checkpoint of every resource: the resource, the number of the file, the key.
     pub fn all_checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
-        let names = self.key("Resources").into_iter().flat_map(Key::keys).map(|(name, _)| name);
+        let names = self.key("Resources").into_iter().flat_map(RegKey::keys).map(|(name, _)| name);
         let mut resources: Vec<ResourceId> =
             names.filter_map(|name| guid::resource(self.instance(), name)).collect();
         resources.sort_unstable();
@@ -107,7 +107,7 @@ impl Database {
     /// The checkpointed keys of a resource, by the number of their file.
     pub fn checkpoints(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
         let values = self.resource_key(resource).and_then(|key| key.key("RegSync"));
-        let values = values.into_iter().flat_map(Key::values);
+        let values = values.into_iter().flat_map(RegKey::values);
         let keys = values.filter_map(|(name, value)| {
             let number = name.parse::<u32>().ok().filter(|_| name.len() == 8)?;
             Some((number, KeyPath::parse(value.as_text()?).ok()?))
@@ -125,17 +125,17 @@ impl Database {
         guid::resource(self.instance(), text(self.key("Quorum")?, "Resource")?)
     }
 
-    pub(super) fn resource_key(&self, resource: ResourceId) -> Option<&Key> {
+    pub(super) fn resource_key(&self, resource: ResourceId) -> Option<&RegKey> {
         self.key("Resources")?.key(&self.resource_guid(resource))
     }
 
-    pub(super) fn group_key(&self, group: GroupId) -> Option<&Key> {
+    pub(super) fn group_key(&self, group: GroupId) -> Option<&RegKey> {
         self.key("Groups")?.key(&self.group_guid(group))
     }
 
     fn resource(
         &self,
-        key: &Key,
+        key: &RegKey,
         group: GroupId,
         config: &ClusterConfig,
     ) -> Option<ResourceConfig> {
@@ -146,7 +146,7 @@ impl Database {
             Some(1) => RestartAction::Restart,
             _ => RestartAction::AffectGroup,
         };
-        let reg_sync = key.key("RegSync").into_iter().flat_map(Key::values);
+        let reg_sync = key.key("RegSync").into_iter().flat_map(RegKey::values);
         Some(ResourceConfig {
             name: text(key, "Name").unwrap_or_default().into(),
             kind: self.kind(key, config)?,
@@ -164,8 +164,8 @@ impl Database {
         })
     }
 
-    fn kind(&self, key: &Key, config: &ClusterConfig) -> Option<ResourceKind> {
-        let empty = Key::default();
+    fn kind(&self, key: &RegKey, config: &ClusterConfig) -> Option<ResourceKind> {
+        let empty = RegKey::default();
         let parameters = key.key("Parameters").unwrap_or(&empty);
         let string = |name| text(parameters, name).unwrap_or_default().to_string();
         let flag = |name| number(parameters, name).is_some_and(|flag| flag != 0);
@@ -212,13 +212,13 @@ impl Database {
 }
 
 /// The disk with the signature of the parameters; a number that no disk has if there is none (event 1034).
-fn disk(parameters: &Key, config: &ClusterConfig) -> DiskId {
+fn disk(parameters: &RegKey, config: &ClusterConfig) -> DiskId {
     let signature = number(parameters, "Signature");
     let place = config.disks.iter().position(|disk| Some(disk.signature) == signature);
     DiskId(place.map_or(u16::MAX, |place| place as u16))
 }
 
-fn group(key: &Key) -> GroupConfig {
+fn group(key: &RegKey) -> GroupConfig {
     let hour =
         |name| number(key, name).and_then(|hour| u8::try_from(hour).ok()).filter(|&h| h < 24);
     let failback = match (number(key, "AutoFailbackType"), hour("FailbackWindowStart")) {
@@ -247,21 +247,21 @@ fn group(key: &Key) -> GroupConfig {
     }
 }
 
-fn text<'a>(key: &'a Key, name: &str) -> Option<&'a str> {
+fn text<'a>(key: &'a RegKey, name: &str) -> Option<&'a str> {
     key.value(name)?.as_text()
 }
 
-pub(super) fn number(key: &Key, name: &str) -> Option<u32> {
+pub(super) fn number(key: &RegKey, name: &str) -> Option<u32> {
     key.value(name)?.as_dword()
 }
 
 /// A time in milliseconds; the largest number means that of the resource's type.
-fn millis(key: &Key, name: &str) -> Option<SimDuration> {
+fn millis(key: &RegKey, name: &str) -> Option<SimDuration> {
     let millis = number(key, name).filter(|&millis| millis != NONE)?;
     Some(SimDuration::from_millis(u64::from(millis)))
 }
 
-pub(super) fn list<'a>(key: &'a Key, name: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+pub(super) fn list<'a>(key: &'a RegKey, name: &str) -> impl Iterator<Item = &'a str> + use<'a> {
     let list = key.value(name).and_then(Value::as_list).unwrap_or_default();
     list.iter().map(|text| &**text)
 }

@@ -4,8 +4,8 @@
 use super::group::Activity;
 use super::resource::Hold;
 use super::timers::Timer;
-use super::{Failover, Origin, Proposal};
-use crate::cluster::step::{Asker, Notice, Step};
+use super::{Failover, ProposedFor, Requester};
+use crate::cluster::step::{Asker, Notice, Turn};
 use crate::cluster::{
     ClusterError, ClusterOutput, Control, DbChange, DbData, GroupId, NodeId, OwnerChange,
     ResourceId, ResourceState, Update,
@@ -15,26 +15,28 @@ use crate::wire::cluster::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, er
 use std::collections::BTreeSet;
 
 /// What a request comes to: an error, done, or done when these changes of the database are applied.
-type Outcome = Result<Vec<DbChange>, ClusterError>;
+type ControlOutcome = Result<Vec<DbChange>, ClusterError>;
 
 impl Failover {
     /// Answers a request.
     pub(super) fn answer(
         &mut self,
-        origin: Origin,
+        origin: Requester,
         result: Result<(), ClusterError>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         match origin {
-            Origin::Local { request } => step.out.push(ClusterOutput::Answer { request, result }),
-            Origin::Remote { node, request } => {
+            Requester::Local { request } => {
+                step.out.push(ClusterOutput::Answer { request, result })
+            }
+            Requester::Remote { node, request } => {
                 step.send(node, RpcKind::Failover, &FailoverMessage::Answer { request, result });
             }
         }
     }
 
     /// Carries a request out, or sends it to whoever can.
-    pub(super) fn carry_out(&mut self, origin: Origin, control: &Control, step: &mut Step<'_>) {
+    pub(super) fn carry_out(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
         let Some(what) = for_owner(control) else {
             return self.carry_out_here(origin, control, step);
         };
@@ -57,45 +59,45 @@ impl Failover {
                 }
                 if let Control::AddCheckpoint { resource, key } = control {
                     // The key that is saved is the owner's.
-                    let asker = Asker::Failover(self.expect_answer(Proposal::Answer(origin)));
+                    let asker = Asker::Failover(self.expect_answer(ProposedFor::Answer(origin)));
                     let (resource, key) = (*resource, key.clone());
                     return step.notice(Notice::AddCheckpoint { asker, resource, key });
                 }
                 let outcome = self.carry_out_on(group, control, step);
                 self.conclude(origin, outcome, step);
             }
-            (Some(owner), Origin::Local { request }) => {
+            (Some(owner), Requester::Local { request }) => {
                 self.forwarded.insert(request, owner);
                 step.send(owner, RpcKind::Failover, &FailoverMessage::Request { request, what });
             }
-            (Some(_), Origin::Remote { .. }) => {
+            (Some(_), Requester::Remote { .. }) => {
                 self.answer(origin, Err(errors::NOT_GROUP_OWNER), step)
             }
         }
     }
 
     /// Only the owner knows whether anything of a resource runs: one that does is not deleted.
-    fn delete(&mut self, origin: Origin, id: ResourceId, step: &mut Step<'_>) {
+    fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut Turn<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
             return self.answer(origin, Err(errors::RESOURCE_ONLINE), step);
         }
-        let asker = Asker::Failover(self.expect_answer(Proposal::Answer(origin)));
+        let asker = Asker::Failover(self.expect_answer(ProposedFor::Answer(origin)));
         step.notice(Notice::DeleteResource { asker, resource: id });
     }
 
-    fn conclude(&mut self, origin: Origin, outcome: Outcome, step: &mut Step<'_>) {
+    fn conclude(&mut self, origin: Requester, outcome: ControlOutcome, step: &mut Turn<'_>) {
         match outcome {
             Ok(changes) if changes.is_empty() => self.answer(origin, Ok(()), step),
             Ok(changes) => {
-                self.propose(Update::Database(changes), Proposal::Answer(origin), step);
+                self.propose(Update::Database(changes), ProposedFor::Answer(origin), step);
             }
             Err(error) => self.answer(origin, Err(error), step),
         }
     }
 
     /// A request about nodes: any node can propose it.
-    fn carry_out_here(&mut self, origin: Origin, control: &Control, step: &mut Step<'_>) {
+    fn carry_out_here(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
         match *control {
             Control::PauseNode(node) | Control::ResumeNode(node) => {
                 let paused = *control == Control::PauseNode(node);
@@ -107,7 +109,7 @@ impl Failover {
                     self.answer(origin, Ok(()), step);
                 } else {
                     let update = Update::NodePaused { node, paused };
-                    self.propose(update, Proposal::Answer(origin), step);
+                    self.propose(update, ProposedFor::Answer(origin), step);
                 }
             }
             _ => self.answer(origin, Err(errors::INVALID_FUNCTION), step),
@@ -115,7 +117,12 @@ impl Failover {
     }
 
     /// A request about a group of this node, or a resource in it.
-    fn carry_out_on(&mut self, id: GroupId, control: &Control, step: &mut Step<'_>) -> Outcome {
+    fn carry_out_on(
+        &mut self,
+        id: GroupId,
+        control: &Control,
+        step: &mut Turn<'_>,
+    ) -> ControlOutcome {
         if self.stop.is_some() {
             return Err(errors::SHUTTING_DOWN);
         }
@@ -150,7 +157,7 @@ impl Failover {
         }
     }
 
-    fn online_resource(&mut self, id: ResourceId, step: &mut Step<'_>) -> Outcome {
+    fn online_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) -> ControlOutcome {
         let resource = &self.resources[&id];
         if !resource.can_run_on(step.me) {
             return Err(errors::NOT_POSSIBLE_OWNER);
@@ -165,7 +172,7 @@ impl Failover {
         Ok(self.wishes(&all, true))
     }
 
-    fn online_group(&mut self, id: GroupId, step: &mut Step<'_>) -> Outcome {
+    fn online_group(&mut self, id: GroupId, step: &mut Turn<'_>) -> ControlOutcome {
         let group = &self.groups[&id];
         if !self.can_host(group, step.me) {
             return Err(errors::CANT_HOST);
@@ -176,14 +183,19 @@ impl Failover {
         Ok(self.group_wish(id, true))
     }
 
-    fn offline_group(&mut self, id: GroupId) -> Outcome {
+    fn offline_group(&mut self, id: GroupId) -> ControlOutcome {
         if self.groups[&id].holds_quorum {
             return Err(errors::INVALID_ON_QUORUM);
         }
         Ok(self.group_wish(id, false))
     }
 
-    fn move_group(&mut self, id: GroupId, to: Option<NodeId>, step: &mut Step<'_>) -> Outcome {
+    fn move_group(
+        &mut self,
+        id: GroupId,
+        to: Option<NodeId>,
+        step: &mut Turn<'_>,
+    ) -> ControlOutcome {
         let group = &self.groups[&id];
         let pending = |id: &ResourceId| self.resources[id].is_pending();
         let to = match to {

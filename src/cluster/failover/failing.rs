@@ -6,10 +6,9 @@ use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::Step;
+use crate::cluster::step::Turn;
 use crate::cluster::{
-    ClusterEvent, GaveUp, GroupId, Observation, OwnerChange, ResourceId, ResourceKind,
-    RestartAction,
+    ClusterEvent, GaveUp, GroupId, OwnerChange, ResourceId, ResourceKind, RestartAction, Sighting,
 };
 use std::collections::VecDeque;
 
@@ -17,7 +16,7 @@ impl Failover {
     /// Sets the deadline of the poll that will find the resource dead, if any will: polls come at whole
     /// intervals since the resource went online. LooksAlive failing calls IsAlive at once; what IsAlive finds
     /// decides.
-    pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         let resource = &self.resources[&id];
         let (looks_alive, is_alive) = resource.health;
@@ -34,7 +33,7 @@ impl Failover {
     }
 
     /// A poll has found a resource dead.
-    pub(super) fn polled(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn polled(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.get(&id).is_some_and(|r| r.phase == ResourcePhase::Online && !r.health.1)
         {
             self.failed(id, step);
@@ -42,14 +41,14 @@ impl Failover {
     }
 
     /// No word for PendingTimeout.
-    pub(super) fn silent_too_long(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn silent_too_long(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.contains_key(&id) {
             self.failed(id, step);
         }
     }
 
     /// A resource failed: it is terminated, and what its policy says follows.
-    pub(super) fn failed(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn failed(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         let phase = resource.phase;
         match phase {
@@ -72,7 +71,7 @@ impl Failover {
     }
 
     /// Ends what is left of a failed resource.
-    fn wind_up(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn wind_up(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources[&id].phase == ResourcePhase::Restoring {
             // Its keys are still being restored: that ends by itself.
             self.resource_mut(id).abort = true;
@@ -83,7 +82,7 @@ impl Failover {
         self.touch(id);
     }
 
-    fn follow_policy(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn follow_policy(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         let resource = self.resource_mut(id);
         let threshold = resource.config.restart_threshold.unwrap_or(profile.restart_threshold);
@@ -94,7 +93,7 @@ impl Failover {
         match resource.config.restart_action {
             RestartAction::None => {
                 resource.hold = Hold::GivenUp;
-                step.observe(Observation::GaveUp { resource: id, why: GaveUp::NeverRestarted });
+                step.observe(Sighting::GaveUp { resource: id, why: GaveUp::NeverRestarted });
             }
             RestartAction::Restart | RestartAction::AffectGroup if counted < tolerated => {
                 resource.restarts.push_back(step.now.time);
@@ -107,18 +106,18 @@ impl Failover {
         }
     }
 
-    fn restart_later(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn restart_later(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.resource_mut(id).hold = Hold::Delay;
         self.timers.set(Timer::Restart(id), step.now.time + step.config.profile.restart_delay);
     }
 
     /// A resource stays failed; it is tried again after its retry period.
-    pub(super) fn give_up(&mut self, id: ResourceId, why: GaveUp, step: &mut Step<'_>) {
-        step.observe(Observation::GaveUp { resource: id, why });
+    pub(super) fn give_up(&mut self, id: ResourceId, why: GaveUp, step: &mut Turn<'_>) {
+        step.observe(Sighting::GaveUp { resource: id, why });
         self.retry_later(id, step);
     }
 
-    fn retry_later(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn retry_later(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.resource_mut(id).hold = Hold::GivenUp;
         let period = step.config.profile.retry_period;
         if !period.is_zero() {
@@ -127,7 +126,7 @@ impl Failover {
     }
 
     /// A resource failed too often: its group goes to another node, unless it did that too often.
-    fn fail_over(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn fail_over(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let group_id = self.resources[&id].config.group;
         let now = step.now.time;
         let Some(group) = self.groups.get_mut(&group_id) else {
@@ -188,7 +187,7 @@ impl Failover {
 
     /// A resource monitor has died: everything in it is started again in a new one (Q242386). One monitor
     /// holds all resources of the node but those that asked for their own; disks are kept by their driver.
-    pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let alone = self.resources[&id].config.separate_monitor;
         let inside: Vec<ResourceId> = self
             .resources

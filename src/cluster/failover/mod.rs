@@ -29,11 +29,11 @@ mod stopping;
 mod tests;
 mod timers;
 
-use super::step::{Notice, Step};
+use super::step::{Notice, Turn};
 use crate::base::SimTime;
 use crate::cluster::{
     ClusterError, ClusterEvent, Control, Database, DiskId, FailureCause, GroupId, NodeId, NodeSet,
-    Observation, ResourceConfig, ResourceEvent, ResourceId, ResourceState, Update,
+    ResourceConfig, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
 };
 use crate::wire::cluster::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
 use group::{Activity, Group};
@@ -57,7 +57,7 @@ pub(super) struct Failover {
     /// Groups to look at before the present call ends.
     dirty: BTreeSet<GroupId>,
     /// What this node has proposed, by its number.
-    proposals: BTreeMap<u32, Proposal>,
+    proposals: BTreeMap<u32, ProposedFor>,
     last_proposal: u32,
     /// Requests sent to another node, by their number.
     forwarded: BTreeMap<u32, NodeId>,
@@ -68,15 +68,15 @@ pub(super) struct Failover {
 
 /// What an answered proposal means.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Proposal {
+enum ProposedFor {
     Claim(GroupId),
     Handover(GroupId),
-    Answer(Origin),
+    Answer(Requester),
 }
 
 /// Who asked for something.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Origin {
+enum Requester {
     Local { request: u32 },
     Remote { node: NodeId, request: u32 },
 }
@@ -93,7 +93,7 @@ impl Failover {
     /// Reads groups, resources and their properties from the database, at the start and after each change
     /// of it. New resources appear offline, deleted ones vanish, changed properties count from their next
     /// use.
-    pub fn load(&mut self, database: &Database, step: &mut Step<'_>) {
+    pub fn load(&mut self, database: &Database, step: &mut Turn<'_>) {
         let quorum = database.quorum_resource();
         let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
         for (id, config) in database.resources(step.config) {
@@ -192,7 +192,7 @@ impl Failover {
     }
 
     /// This node has formed the cluster: it owns every group and brings those online that it can.
-    pub fn formed(&mut self, step: &mut Step<'_>) {
+    pub fn formed(&mut self, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
         for id in ids {
@@ -201,7 +201,7 @@ impl Failover {
             group.generation += 1;
             group.vacant = false;
             step.notice(Notice::GroupMoved { group: id, to: step.me });
-            step.observe(Observation::GroupTaken(id));
+            step.observe(Sighting::GroupTaken(id));
             self.dirty.insert(id);
         }
         self.settle(step);
@@ -247,7 +247,7 @@ impl Failover {
     }
 
     /// What the sponsor told before the update `NodeUp` of this node, which is applied here with this.
-    pub fn joined(&mut self, snapshot: &[u8], step: &mut Step<'_>) {
+    pub fn joined(&mut self, snapshot: &[u8], step: &mut Turn<'_>) {
         // A sponsor's bytes that make no sense leave every group without an owner; the table is then set
         // right by the next change of each.
         if let Ok(table) = OwnerTable::decode(snapshot) {
@@ -271,7 +271,7 @@ impl Failover {
         members: NodeSet,
         left: NodeSet,
         quorum_owner: Option<NodeId>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.members = members;
         self.quorum_owner = quorum_owner;
@@ -285,7 +285,7 @@ impl Failover {
             .collect();
         for request in lost {
             self.forwarded.remove(&request);
-            self.answer(Origin::Local { request }, Err(errors::NODE_DOWN), step);
+            self.answer(Requester::Local { request }, Err(errors::NODE_DOWN), step);
         }
         self.settle_vacancies(step);
         self.dirty.extend(self.groups.keys());
@@ -295,7 +295,7 @@ impl Failover {
     /// The update `NodeUp` was applied, and not refused: the node is a member. Called on every member, at the
     /// same place among the updates (the node itself calls `joined`): groups it owned before it died are
     /// nobody's from here on, groups that prefer it may fail back.
-    pub fn node_up(&mut self, node: NodeId, step: &mut Step<'_>) {
+    pub fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
         self.members.insert(node);
         self.paused.remove(node);
         self.stopping.remove(node);
@@ -312,7 +312,7 @@ impl Failover {
     }
 
     /// A global update that concerns groups, resources or paused nodes.
-    pub fn apply(&mut self, update: &Update, step: &mut Step<'_>) {
+    pub fn apply(&mut self, update: &Update, step: &mut Turn<'_>) {
         match *update {
             Update::GroupOwner { group, node, generation, reason } => {
                 self.owner_changed(group, node, generation, reason, step);
@@ -329,18 +329,18 @@ impl Failover {
     }
 
     /// An update this node proposed for the failover manager is applied everywhere, or never will be.
-    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Step<'_>) {
+    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         match self.proposals.remove(&number) {
-            Some(Proposal::Answer(origin)) => self.answer(origin, result, step),
-            Some(Proposal::Claim(group)) => self.claim_answered(group, step),
-            Some(Proposal::Handover(group)) => self.handover_answered(group, number, step),
+            Some(ProposedFor::Answer(origin)) => self.answer(origin, result, step),
+            Some(ProposedFor::Claim(group)) => self.claim_answered(group, step),
+            Some(ProposedFor::Handover(group)) => self.handover_answered(group, number, step),
             None => {}
         }
         self.settle(step);
     }
 
     /// A resource DLL tells something.
-    pub fn resource(&mut self, id: ResourceId, event: ResourceEvent, step: &mut Step<'_>) {
+    pub fn resource(&mut self, id: ResourceId, event: ResourceEvent, step: &mut Turn<'_>) {
         let Some(phase) = self.resources.get(&id).map(|resource| resource.phase) else { return };
         match event {
             ResourceEvent::Online if phase == ResourcePhase::Starting => self.went_online(id, step),
@@ -366,25 +366,25 @@ impl Failover {
 
     /// An administrator asks for something about groups and resources. Requests that another node has to
     /// carry out are sent there. Answered by `ClusterOutput::Answer` at once, or when it is accepted there.
-    pub fn control(&mut self, request: u32, control: &Control, step: &mut Step<'_>) {
-        self.carry_out(Origin::Local { request }, control, step);
+    pub fn control(&mut self, request: u32, control: &Control, step: &mut Turn<'_>) {
+        self.carry_out(Requester::Local { request }, control, step);
         self.settle(step);
     }
 
     /// The keys of a resource are restored: it may start.
-    pub fn restored(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub fn restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.keys_restored(id, step);
         self.settle(step);
     }
 
     /// The keys of a resource are saved.
-    pub fn saved(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub fn saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.keys_saved(id, step);
         self.settle(step);
     }
 
     /// A disk is mounted here, or could not be.
-    pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut Step<'_>) {
+    pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut Turn<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Starting) else { return };
         match ok {
             true if self.resources[&id].abort => self.give_disk(id, step),
@@ -396,7 +396,7 @@ impl Failover {
     }
 
     /// A disk was given back.
-    pub fn disk_offline(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let closed = self.stop.as_ref().is_some_and(|stop| stop.done);
         let phase = if closed { ResourcePhase::Online } else { ResourcePhase::Giving };
         let Some(id) = self.with_disk(disk, phase) else { return };
@@ -405,7 +405,7 @@ impl Failover {
     }
 
     /// A disk was lost.
-    pub fn disk_lost(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub fn disk_lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Online) else { return };
         self.failed(id, step);
         self.settle(step);
@@ -418,16 +418,16 @@ impl Failover {
     }
 
     /// A message of another node's failover manager.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         match FailoverMessage::decode(body) {
             Ok(FailoverMessage::Request { request, what }) => {
                 let Some(control) = controls::control_of(what) else { return };
-                self.carry_out(Origin::Remote { node: from, request }, &control, step);
+                self.carry_out(Requester::Remote { node: from, request }, &control, step);
             }
             Ok(FailoverMessage::Answer { request, result }) => {
                 if self.forwarded.get(&request) == Some(&from) {
                     self.forwarded.remove(&request);
-                    self.answer(Origin::Local { request }, result, step);
+                    self.answer(Requester::Local { request }, result, step);
                 }
             }
             Ok(FailoverMessage::Stopping) => self.stopping.insert(from),
@@ -438,7 +438,7 @@ impl Failover {
     }
 
     /// Acts on what is due.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         while let Some(timer) = self.timers.pop_due(step.now.time) {
             match timer {
                 Timer::Pending(id) => self.silent_too_long(id, step),
@@ -462,7 +462,7 @@ impl Failover {
     }
 
     /// Looks at every group that something happened to, until nothing more follows.
-    fn settle(&mut self, step: &mut Step<'_>) {
+    fn settle(&mut self, step: &mut Turn<'_>) {
         loop {
             while let Some(id) = self.dirty.pop_first() {
                 self.look_at(id, step);
@@ -499,7 +499,7 @@ impl Failover {
     }
 
     /// Tells those who watch, if the resource's state is another than they know.
-    fn tell(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn tell(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         let state = resource.state();
         if resource.told != state {

@@ -5,10 +5,10 @@ use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::resource::ResourcePhase;
 use super::timers::Timer;
-use super::{Failover, Proposal};
+use super::{Failover, ProposedFor};
 use crate::base::SimDuration;
-use crate::cluster::step::{Asker, Notice, Step};
-use crate::cluster::{Failback, GroupId, NodeId, Observation, OwnerChange, ResourceId, Update};
+use crate::cluster::step::{Asker, Notice, Turn};
+use crate::cluster::{Failback, GroupId, NodeId, OwnerChange, ResourceId, Sighting, Update};
 
 /// So long the second heir waits for the first, the third for the second: a node that is named by the table
 /// but cannot act must not keep a group from everybody. Ours.
@@ -23,8 +23,8 @@ impl Failover {
     pub(super) fn propose(
         &mut self,
         update: Update,
-        proposal: Proposal,
-        step: &mut Step<'_>,
+        proposal: ProposedFor,
+        step: &mut Turn<'_>,
     ) -> u32 {
         let number = self.expect_answer(proposal);
         step.notice(Notice::Propose { asker: Asker::Failover(number), update });
@@ -32,7 +32,7 @@ impl Failover {
     }
 
     /// The number under which the result of a proposal will come back.
-    pub(super) fn expect_answer(&mut self, proposal: Proposal) -> u32 {
+    pub(super) fn expect_answer(&mut self, proposal: ProposedFor) -> u32 {
         self.last_proposal = self.last_proposal.wrapping_add(1);
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
@@ -46,7 +46,7 @@ impl Failover {
         node: NodeId,
         generation: u32,
         reason: OwnerChange,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let Some(group) = self.groups.get(&id) else { return };
         if group.generation != generation {
@@ -76,7 +76,7 @@ impl Failover {
     }
 
     /// The group is another node's.
-    fn lost(&mut self, id: GroupId, step: &mut Step<'_>) {
+    fn lost(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = self.group_mut(id);
         let given = matches!(group.activity, Activity::Handing { .. });
         group.activity = Activity::Steady;
@@ -88,18 +88,18 @@ impl Failover {
         self.timers.clear(Timer::Failback(id));
         self.timers.clear(Timer::Handover(id));
         if !given {
-            step.observe(Observation::GroupGiven(id));
+            step.observe(Sighting::GroupGiven(id));
         }
     }
 
     /// The group is this node's.
-    fn taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut Step<'_>) {
+    fn taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_some_and(|stop| stop.done) {
             // Too late: whoever stays claims it when this node has left.
             self.group_mut(id).activity = Activity::Closing;
             return;
         }
-        step.observe(Observation::GroupTaken(id));
+        step.observe(Sighting::GroupTaken(id));
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
         group.given_up = false;
@@ -119,7 +119,7 @@ impl Failover {
     }
 
     /// Goes on with what is done with a group this node owns.
-    pub(super) fn go_on(&mut self, id: GroupId, step: &mut Step<'_>) {
+    pub(super) fn go_on(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
         let idle = self.is_idle(group);
         match group.activity {
@@ -161,22 +161,22 @@ impl Failover {
     }
 
     /// Everything is offline: proposes the new owner. From here on this node does not count as the owner.
-    fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, step: &mut Step<'_>) {
-        step.observe(Observation::GroupGiven(id));
+    fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, step: &mut Turn<'_>) {
+        step.observe(Sighting::GroupGiven(id));
         let generation = self.groups[&id].generation;
         let update = Update::GroupOwner { group: id, node: to, generation, reason };
-        let number = self.propose(update, Proposal::Handover(id), step);
+        let number = self.propose(update, ProposedFor::Handover(id), step);
         self.group_mut(id).activity = Activity::Handing { number };
     }
 
     /// The update that gives a group away is answered. If it was applied the group is gone already.
-    pub(super) fn handover_answered(&mut self, id: GroupId, number: u32, step: &mut Step<'_>) {
+    pub(super) fn handover_answered(&mut self, id: GroupId, number: u32, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.activity != (Activity::Handing { number }) {
             return;
         }
         group.activity = Activity::Steady;
-        step.observe(Observation::GroupTaken(id));
+        step.observe(Sighting::GroupTaken(id));
         if self.stop.is_some() {
             self.timers.set(Timer::Handover(id), step.now.time + PROPOSE_AGAIN);
         }
@@ -184,7 +184,7 @@ impl Failover {
     }
 
     /// Looks for groups whose owner is gone, and claims those that are this node's to claim.
-    pub(super) fn settle_vacancies(&mut self, step: &mut Step<'_>) {
+    pub(super) fn settle_vacancies(&mut self, step: &mut Turn<'_>) {
         if !self.members.contains(step.me) {
             return;
         }
@@ -210,23 +210,23 @@ impl Failover {
     }
 
     /// Claims a group for this node, if it is still nobody's and this node is among those who may have it.
-    pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut Step<'_>) {
+    pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
         };
         let is_heir = self.heirs(id, group, step.config).contains(&step.me);
-        let claimed = self.proposals.values().any(|&proposal| proposal == Proposal::Claim(id));
+        let claimed = self.proposals.values().any(|&proposal| proposal == ProposedFor::Claim(id));
         if !is_heir || claimed {
             return;
         }
         let (node, generation) = (step.me, group.generation);
         let reason = OwnerChange::Claimed;
         let update = Update::GroupOwner { group: id, node, generation, reason };
-        self.propose(update, Proposal::Claim(id), step);
+        self.propose(update, ProposedFor::Claim(id), step);
     }
 
     /// A claim is answered.
-    pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut Step<'_>) {
+    pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
         // Either it failed, or another came before it whose winner has died since.
         if self.is_vacant(group) {
@@ -235,7 +235,7 @@ impl Failover {
     }
 
     /// Goes back to a better node, if the policy and the hour allow it and nothing is on its way.
-    fn fail_back(&mut self, id: GroupId, step: &mut Step<'_>) {
+    fn fail_back(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
         let target = self.failback_target(group, step.me);
         let wait = failback_wait(group.config.failback, step.now.wall);

@@ -6,7 +6,7 @@ use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use super::{Failover, Group};
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{
     ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, ResourceId, ResourceKind,
 };
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 impl Failover {
     /// Looks at a group this node owns: stops and starts what is ready for it, then goes on with what is
     /// done with the group as a whole.
-    pub(super) fn look_at(&mut self, id: GroupId, step: &mut Step<'_>) {
+    pub(super) fn look_at(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_mine(group, step.me)) else {
             return;
         };
@@ -87,7 +87,7 @@ impl Failover {
     }
 
     /// Begins to bring a resource online.
-    fn start(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn start(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let full = self.monitored() >= step.config.profile.resources_max as usize;
         let restore_first = !step.config.profile.planted.restore_after_online;
         let resource = self.resource_mut(id);
@@ -115,7 +115,7 @@ impl Failover {
     }
 
     /// The keys of a resource are restored.
-    pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let Some(resource) = self.resources.get(&id) else { return };
         match resource.phase {
             ResourcePhase::Restoring if resource.abort => self.idle(id, step),
@@ -128,7 +128,7 @@ impl Failover {
         }
     }
 
-    fn call_online(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn call_online(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.resource_mut(id).phase = ResourcePhase::Starting;
         self.tell(id, step);
         match self.resources[&id].config.kind {
@@ -149,7 +149,7 @@ impl Failover {
 
     /// A resource that goes online or offline has told that it is still busy: PendingTimeout is the longest
     /// silence, not the longest time.
-    pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = &self.resources[&id];
         if matches!(resource.phase, ResourcePhase::Starting | ResourcePhase::Stopping)
             && resource.disk().is_none()
@@ -158,14 +158,14 @@ impl Failover {
         }
     }
 
-    fn await_report(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn await_report(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let timeout = self.resources[&id].config.pending_timeout;
         let timeout = timeout.unwrap_or(step.config.profile.pending_timeout);
         self.timers.set(Timer::Pending(id), step.now.time + timeout);
     }
 
     /// A resource is online.
-    pub(super) fn went_online(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn went_online(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear(Timer::Pending(id));
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Online;
@@ -182,7 +182,7 @@ impl Failover {
     }
 
     /// Begins to take a resource offline; nothing that depends on it runs any more.
-    fn stop_resource(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    fn stop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear(Timer::Poll(id));
         let kill = step.config.profile.service_kill;
         let shutting_down = self.stop.as_ref().is_some_and(|stop| stop.shutting_down);
@@ -212,12 +212,12 @@ impl Failover {
     }
 
     /// A resource has stopped in order.
-    pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.save_keys(id, true, step);
     }
 
     /// A generic service that does not stop in time is killed: it has stopped, so to speak.
-    pub(super) fn kill(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn kill(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.get(&id).is_some_and(|resource| resource.phase == ResourcePhase::Stopping)
         {
             step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
@@ -226,14 +226,14 @@ impl Failover {
     }
 
     /// Stops a resource at once.
-    pub(super) fn terminate(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn terminate(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources[&id].disk().is_none() {
             step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
         }
         self.save_keys(id, step.config.profile.checkpoint_save_on_failure, step);
     }
 
-    fn save_keys(&mut self, id: ResourceId, save: bool, step: &mut Step<'_>) {
+    fn save_keys(&mut self, id: ResourceId, save: bool, step: &mut Turn<'_>) {
         self.timers.clear(Timer::Pending(id));
         self.timers.clear(Timer::Kill(id));
         self.timers.clear(Timer::Poll(id));
@@ -248,7 +248,7 @@ impl Failover {
     }
 
     /// The keys of a resource are saved.
-    pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         match self.resources.get(&id) {
             Some(resource) if resource.phase != ResourcePhase::Saving => {}
             Some(resource) if resource.disk().is_some() => self.give_disk(id, step),
@@ -258,7 +258,7 @@ impl Failover {
     }
 
     /// Gives the disk of a resource back.
-    pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let known = step.config.disks.len();
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Giving;
@@ -272,7 +272,7 @@ impl Failover {
     }
 
     /// Nothing of a resource runs here any more.
-    pub(super) fn idle(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn idle(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Idle;
         resource.abort = false;
@@ -281,7 +281,7 @@ impl Failover {
     }
 
     /// Ends everything of a resource without waiting for anything.
-    pub(super) fn cut_off(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn cut_off(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear_resource(id);
         let known = step.config.disks.len();
         let resource = self.resource_mut(id);
@@ -307,7 +307,7 @@ impl Failover {
     }
 
     /// A resource is deleted.
-    pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut Step<'_>) {
+    pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.cut_off(id, step);
         self.resources.remove(&id);
     }

@@ -3,18 +3,18 @@
 use super::group::{Activity, Group};
 use super::resource::ResourcePhase;
 use super::timers::Timer;
-use super::{Failover, Origin, Proposal, Stop};
-use crate::cluster::step::{Notice, Step};
+use super::{Failover, ProposedFor, Requester, Stop};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{
-    ClusterOutput, GroupId, NodeId, NodeSet, Observation, OwnerChange, ResourceCall, ResourceId,
-    ResourceState,
+    ClusterOutput, GroupId, NodeId, NodeSet, OwnerChange, ResourceCall, ResourceId, ResourceState,
+    Sighting,
 };
 use crate::wire::cluster::{FailoverMessage, RpcKind, errors};
 
 impl Failover {
     /// The service stops: groups move to other members, or go offline. Ends in `AllOffline`. When the
     /// system shuts down there is a time for all of it, and what is left then is cut off (Q252974).
-    pub fn stop(&mut self, shutting_down: bool, step: &mut Step<'_>) {
+    pub fn stop(&mut self, shutting_down: bool, step: &mut Turn<'_>) {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
@@ -33,14 +33,14 @@ impl Failover {
 
     /// Tells members that this node takes no groups any more: two that stop at the same time would hand
     /// theirs to each other.
-    pub(super) fn tell_stopping(&mut self, members: NodeSet, step: &mut Step<'_>) {
+    pub(super) fn tell_stopping(&mut self, members: NodeSet, step: &mut Turn<'_>) {
         for to in members.without(NodeSet::only(step.me)).iter() {
             step.send(to, RpcKind::Failover, &FailoverMessage::Stopping);
         }
     }
 
     /// Finds a place for a group of this node that stops.
-    pub(super) fn evacuate(&mut self, id: GroupId, step: &mut Step<'_>) {
+    pub(super) fn evacuate(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
         // The quorum goes last: the checkpoints of the others are saved on it.
         let waits = group.holds_quorum && self.others_left(id, step.me);
@@ -67,7 +67,7 @@ impl Failover {
     }
 
     /// Goes on with an orderly stop: the quorum's group when it is its turn, and the end.
-    pub(super) fn go_on_stopping(&mut self, step: &mut Step<'_>) {
+    pub(super) fn go_on_stopping(&mut self, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
         }
@@ -86,10 +86,10 @@ impl Failover {
         }
     }
 
-    fn all_offline(&mut self, step: &mut Step<'_>) {
+    fn all_offline(&mut self, step: &mut Turn<'_>) {
         for (&id, group) in &self.groups {
             if self.is_mine(group, step.me) && !matches!(group.activity, Activity::Handing { .. }) {
-                step.observe(Observation::GroupGiven(id));
+                step.observe(Sighting::GroupGiven(id));
             }
         }
         if let Some(stop) = &mut self.stop {
@@ -101,7 +101,7 @@ impl Failover {
 
     /// The time for an orderly shutdown is over. What is still on its way is cut off, disks with writes
     /// under way are given up as they are, and the others take the groups (Q252974).
-    pub(super) fn budget_over(&mut self, step: &mut Step<'_>) {
+    pub(super) fn budget_over(&mut self, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
         }
@@ -119,7 +119,7 @@ impl Failover {
 
     /// The service ends at once: everything is terminated, and nothing of this run is remembered. Disks are
     /// given up by their driver.
-    pub fn halt(&mut self, step: &mut Step<'_>) {
+    pub fn halt(&mut self, step: &mut Turn<'_>) {
         for (&id, resource) in &self.resources {
             if resource.phase != ResourcePhase::Idle && resource.disk().is_none() {
                 let call = ResourceCall::Terminate;
@@ -133,11 +133,11 @@ impl Failover {
         for (&id, group) in &self.groups {
             let given = done || matches!(group.activity, Activity::Handing { .. });
             if self.is_mine(group, step.me) && !given {
-                step.observe(Observation::GroupGiven(id));
+                step.observe(Sighting::GroupGiven(id));
             }
         }
         let asked = self.proposals.values().filter_map(|proposal| match proposal {
-            Proposal::Answer(Origin::Local { request }) => Some(*request),
+            ProposedFor::Answer(Requester::Local { request }) => Some(*request),
             _ => None,
         });
         for request in asked.chain(self.forwarded.keys().copied()) {

@@ -16,8 +16,8 @@
 
 mod repair;
 
-use super::step::{Asker, Notice, Step};
-use crate::cluster::{ClusterError, HaltReason, NodeId, NodeSet, Observation, Update};
+use super::step::{Asker, Notice, Turn};
+use crate::cluster::{ClusterError, HaltReason, NodeId, NodeSet, Sighting, Update};
 use crate::wire::cluster::{
     Decoded, Numbered, RepairReport, RpcKind, UpdateMessage, UpdateOrder, UpdateOrigin, Wire,
     errors,
@@ -30,7 +30,7 @@ const PROPOSALS_MAX: usize = 4096;
 
 /// An update this node wants.
 #[derive(Clone, Debug)]
-struct Proposal {
+struct WantedUpdate {
     number: u32,
     asker: Asker,
     update: Update,
@@ -67,7 +67,7 @@ pub(super) struct GlobalUpdates {
     last: Option<Numbered>,
     /// The newest update of each node.
     seen: BTreeMap<NodeId, UpdateOrigin>,
-    proposals: VecDeque<Proposal>,
+    proposals: VecDeque<WantedUpdate>,
     next_number: u32,
     /// The first proposal is with the quorum's holder.
     asked: Option<NodeId>,
@@ -101,7 +101,7 @@ impl GlobalUpdates {
     }
 
     /// This node has formed a cluster whose last update has this number.
-    pub fn formed(&mut self, sequence: u64, step: &mut Step<'_>) {
+    pub fn formed(&mut self, sequence: u64, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         self.locker = Some(step.me);
         self.sequence = sequence;
@@ -126,7 +126,7 @@ impl GlobalUpdates {
     }
 
     /// The node that holds the quorum: changes of the database go through it.
-    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Step<'_>) {
+    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         if self.quorum_owner != owner {
             self.quorum_owner = owner;
             if owner.is_some_and(|owner| owner != step.me) {
@@ -139,13 +139,13 @@ impl GlobalUpdates {
     }
 
     /// Wants an update. Ends in `Proposed`.
-    pub fn propose(&mut self, asker: Asker, update: Update, step: &mut Step<'_>) {
+    pub fn propose(&mut self, asker: Asker, update: Update, step: &mut Turn<'_>) {
         if self.proposals.len() >= PROPOSALS_MAX {
             let result = Err(errors::BUSY);
             return step.notice(Notice::Proposed { asker, result });
         }
         self.next_number += 1;
-        self.proposals.push_back(Proposal { number: self.next_number, asker, update });
+        self.proposals.push_back(WantedUpdate { number: self.next_number, asker, update });
         self.next_proposal(step);
     }
 
@@ -160,7 +160,7 @@ impl GlobalUpdates {
     }
 
     /// Begins with the next update, if nothing is on its way.
-    fn next_proposal(&mut self, step: &mut Step<'_>) {
+    fn next_proposal(&mut self, step: &mut Turn<'_>) {
         if self.repairing || self.sending != Sending::No || !self.members.contains(step.me) {
             return;
         }
@@ -186,7 +186,7 @@ impl GlobalUpdates {
         }
     }
 
-    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut Step<'_>) {
+    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut Turn<'_>) {
         let Some(locker) = self.locker else { return };
         self.sending = Sending::Requested { origin, update };
         self.request += 1;
@@ -198,7 +198,7 @@ impl GlobalUpdates {
     }
 
     /// The locker's side: a member wants to update.
-    fn requested(&mut self, by: NodeId, number: u32, step: &mut Step<'_>) {
+    fn requested(&mut self, by: NodeId, number: u32, step: &mut Turn<'_>) {
         // Who asks anew has no use for what it asked for before.
         if self.lock.holder.is_some_and(|(holder, _)| holder == by) {
             self.lock.holder = None;
@@ -208,7 +208,7 @@ impl GlobalUpdates {
         self.grant(step);
     }
 
-    fn grant(&mut self, step: &mut Step<'_>) {
+    fn grant(&mut self, step: &mut Turn<'_>) {
         if self.repairing || self.lock.holder.is_some() || self.locker != Some(step.me) {
             return;
         }
@@ -222,7 +222,7 @@ impl GlobalUpdates {
         }
     }
 
-    fn unlocked(&mut self, by: NodeId, number: u32, step: &mut Step<'_>) {
+    fn unlocked(&mut self, by: NodeId, number: u32, step: &mut Turn<'_>) {
         if self.lock.holder == Some((by, number)) {
             self.lock.holder = None;
             self.grant(step);
@@ -230,7 +230,7 @@ impl GlobalUpdates {
     }
 
     /// The sender's side: it is this node's turn.
-    fn granted(&mut self, number: u32, sequence: u64, step: &mut Step<'_>) {
+    fn granted(&mut self, number: u32, sequence: u64, step: &mut Turn<'_>) {
         if self.repairing || number != self.request {
             // Granted before the locker learned that members have left: void.
             return;
@@ -255,7 +255,7 @@ impl GlobalUpdates {
     }
 
     /// The quorum log has the change, or cannot take it.
-    pub fn logged(&mut self, sequence: u64, logged: Result<(), ClusterError>, step: &mut Step<'_>) {
+    pub fn logged(&mut self, sequence: u64, logged: Result<(), ClusterError>, step: &mut Turn<'_>) {
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
             return;
@@ -270,7 +270,7 @@ impl GlobalUpdates {
         }
     }
 
-    fn spread(&mut self, what: Numbered, step: &mut Step<'_>) {
+    fn spread(&mut self, what: Numbered, step: &mut Turn<'_>) {
         let mut order: VecDeque<NodeId> = VecDeque::new();
         order.extend(self.locker);
         order.push_back(step.me);
@@ -289,7 +289,7 @@ impl GlobalUpdates {
     }
 
     /// Brings the update to the next node.
-    fn spread_on(&mut self, step: &mut Step<'_>) {
+    fn spread_on(&mut self, step: &mut Turn<'_>) {
         loop {
             let Sending::Spreading { what, left, waiting_for } = &mut self.sending else { return };
             let Some(next) = left.pop_front() else { break };
@@ -304,7 +304,7 @@ impl GlobalUpdates {
             let what = what.clone();
             if let Update::Database(_) = what.update {
                 let digest = what.update.digest();
-                step.observe(Observation::Committed { sequence: what.sequence, digest });
+                step.observe(Sighting::Committed { sequence: what.sequence, digest });
             }
             self.sent(what.origin, Ok(()), step);
         }
@@ -315,7 +315,7 @@ impl GlobalUpdates {
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.sending = Sending::No;
         self.unlock(step);
@@ -323,7 +323,7 @@ impl GlobalUpdates {
         self.next_proposal(step);
     }
 
-    fn unlock(&mut self, step: &mut Step<'_>) {
+    fn unlock(&mut self, step: &mut Turn<'_>) {
         match self.locker {
             Some(locker) if locker == step.me => self.unlocked(step.me, self.request, step),
             Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, step),
@@ -336,7 +336,7 @@ impl GlobalUpdates {
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.guests.retain(|(guest, _)| *guest != origin);
         if origin.node == step.me {
@@ -366,7 +366,7 @@ impl GlobalUpdates {
     }
 
     /// Applies an update unless it has been: every member does, in this order.
-    fn apply(&mut self, what: Numbered, step: &mut Step<'_>) {
+    fn apply(&mut self, what: Numbered, step: &mut Turn<'_>) {
         if what.sequence <= self.sequence {
             return;
         }
@@ -381,13 +381,13 @@ impl GlobalUpdates {
             self.members.insert(node);
         }
         let digest = what.update.digest();
-        step.observe(Observation::Applied { sequence: what.sequence, digest });
+        step.observe(Sighting::Applied { sequence: what.sequence, digest });
         step.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
         self.last = Some(what);
     }
 
     /// A message of another node's global updates. Anything that is none is ignored.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         // Nobody but a damaged or foreign node sends what cannot be read.
         let Ok(message) = UpdateMessage::decode(body) else { return };
         match message {
@@ -439,7 +439,7 @@ impl GlobalUpdates {
     }
 }
 
-fn send(to: NodeId, message: UpdateMessage, step: &mut Step<'_>) {
+fn send(to: NodeId, message: UpdateMessage, step: &mut Turn<'_>) {
     step.send(to, RpcKind::GlobalUpdate, &message);
 }
 

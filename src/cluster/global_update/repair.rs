@@ -1,14 +1,14 @@
 //! What happens to updates that were on their way when members left.
 
 use super::{GlobalUpdates, Lock, Sending, send};
-use crate::cluster::step::Step;
-use crate::cluster::{NodeSet, Observation, Update};
+use crate::cluster::step::Turn;
+use crate::cluster::{NodeSet, Sighting, Update};
 use crate::wire::cluster::{Numbered, RepairReport, UpdateMessage};
 
 impl GlobalUpdates {
     /// A regroup has ended: what was on its way is brought to its end, or begun anew. Its `epoch` tells its
     /// repair from that of the one before, which may have had the same members.
-    pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut Step<'_>) {
+    pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut Turn<'_>) {
         let was_locker = self.locker;
         self.members = members;
         self.epoch = epoch;
@@ -51,7 +51,7 @@ impl GlobalUpdates {
     }
 
     /// The locker's side: once every member has reported, all get what any of them has.
-    pub(super) fn repair(&mut self, step: &mut Step<'_>) {
+    pub(super) fn repair(&mut self, step: &mut Turn<'_>) {
         let reported =
             |node| self.reports.get(&node).is_some_and(|report| report.epoch == self.epoch);
         let all = self.members.iter().all(reported);
@@ -81,7 +81,7 @@ impl GlobalUpdates {
     }
 
     /// The locker's side: nobody is told that an update is done before all have it.
-    pub(super) fn caught_up(&mut self, step: &mut Step<'_>) {
+    pub(super) fn caught_up(&mut self, step: &mut Turn<'_>) {
         if !self.catching_up.is_empty() {
             return;
         }
@@ -93,7 +93,7 @@ impl GlobalUpdates {
     }
 
     /// The right to update is free again: what this node wanted, and nobody has, is asked for anew.
-    pub(super) fn repaired(&mut self, step: &mut Step<'_>) {
+    pub(super) fn repaired(&mut self, step: &mut Turn<'_>) {
         self.repairing = false;
         let was = std::mem::replace(&mut self.sending, Sending::No);
         let origin = match was {
@@ -102,7 +102,7 @@ impl GlobalUpdates {
                     && self.is_seen(what.origin)
                 {
                     let digest = what.update.digest();
-                    step.observe(Observation::Committed { sequence: what.sequence, digest });
+                    step.observe(Sighting::Committed { sequence: what.sequence, digest });
                 }
                 Some(what.origin)
             }

@@ -64,7 +64,7 @@ impl UpdateLab {
         lab
     }
 
-    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut Step<'_>)) {
+    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut Turn<'_>)) {
         let i = node.0 as usize - 1;
         let (_, notices) = self.turn(node, |around, step| act(&mut around.nodes[i], step));
         for notice in notices {

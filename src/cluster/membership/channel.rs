@@ -23,11 +23,11 @@ const MESSAGE_MAX: usize = 64 << 20;
 pub(super) struct Channel {
     /// The number of the next new segment less one.
     sent: u64,
-    unacked: VecDeque<Piece>,
-    queue: VecDeque<Message>,
+    unacked: VecDeque<MessagePiece>,
+    queue: VecDeque<ChannelMessage>,
     queued: usize,
     received: u64,
-    early: BTreeMap<u64, Piece>,
+    early: BTreeMap<u64, MessagePiece>,
     partial: Vec<u8>,
     /// The message that comes is too long: the rest of it is dropped too.
     too_long: bool,
@@ -35,7 +35,7 @@ pub(super) struct Channel {
 }
 
 #[derive(Debug)]
-struct Message {
+struct ChannelMessage {
     kind: u8,
     body: Vec<u8>,
     /// What is cut off already.
@@ -43,7 +43,7 @@ struct Message {
 }
 
 #[derive(Debug)]
-struct Piece {
+struct MessagePiece {
     sequence: u64,
     kind: u8,
     flags: u8,
@@ -60,7 +60,7 @@ impl Channel {
             return false;
         }
         self.queued += body.len();
-        self.queue.push_back(Message { kind, body, offset: 0 });
+        self.queue.push_back(ChannelMessage { kind, body, offset: 0 });
         true
     }
 
@@ -84,7 +84,7 @@ impl Channel {
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
-            let Piece { sequence, kind, flags, .. } = *piece;
+            let MessagePiece { sequence, kind, flags, .. } = *piece;
             send(Segment { sequence, ack, also, kind, flags, bytes: &piece.bytes });
             told = true;
         }
@@ -123,7 +123,7 @@ impl Channel {
                 self.take(piece.kind, piece.flags, &piece.bytes, complete);
             }
         } else {
-            self.early.entry(sequence).or_insert_with(|| Piece {
+            self.early.entry(sequence).or_insert_with(|| MessagePiece {
                 sequence,
                 kind,
                 flags,
@@ -182,7 +182,7 @@ impl Channel {
                 self.queue.pop_front();
             }
             self.sent += 1;
-            self.unacked.push_back(Piece {
+            self.unacked.push_back(MessagePiece {
                 sequence: self.sent,
                 kind,
                 flags: u8::from(last),

@@ -4,20 +4,20 @@
 //! some periods is lost (event 1123) until it is heard again (1122); a node whose interfaces are all silent
 //! for longer is taken for dead (1126), and a regroup decides.
 
-use super::{Heard, Membership, Mode, address, index};
+use super::{LastHeard, MemberMode, Membership, address, index};
 use crate::base::SimTime;
-use crate::cluster::step::Step;
+use crate::cluster::step::Turn;
 use crate::cluster::{ClusterEvent, NetworkId, NodeId, NodeSet};
-use crate::wire::cluster::{Body, Header, Packet, Wire};
+use crate::wire::cluster::{ClusterBody, ClusterHeader, Packet, Wire};
 use std::net::Ipv4Addr;
 
 impl Membership {
     pub(super) fn on_heartbeat(
         &mut self,
-        header: &Header,
+        header: &ClusterHeader,
         network: NetworkId,
         epoch: u64,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let from = NodeId(header.from);
         if !self.is_current(header) {
@@ -31,17 +31,17 @@ impl Membership {
     }
 
     /// Tells a node that behaves like a member and is none that it must stop.
-    pub(super) fn poison(&mut self, header: &Header, step: &mut Step<'_>) {
+    pub(super) fn poison(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let from = NodeId(header.from);
         let known = self.peers[index(from)].incarnation;
         // An earlier incarnation's datagram is late; its node has started anew and knows.
         let late = known != 0 && header.incarnation <= known;
-        if self.mode != Mode::Member || late || self.silenced {
+        if self.mode != MemberMode::Member || late || self.silenced {
             return;
         }
         let mut poison = self.header(from, step);
         poison.to_incarnation = header.incarnation;
-        let body = Body::Poison { epoch: self.epoch, members: self.members.bits() };
+        let body = ClusterBody::Poison { epoch: self.epoch, members: self.members.bits() };
         let packet = Packet { header: poison, body };
         let config = step.config;
         for network in config.internal_networks() {
@@ -50,7 +50,7 @@ impl Membership {
     }
 
     /// A node was heard on a network.
-    pub(super) fn hear(&mut self, node: NodeId, network: NetworkId, step: &mut Step<'_>) {
+    pub(super) fn hear(&mut self, node: NodeId, network: NetworkId, step: &mut Turn<'_>) {
         let place = index(node) * step.config.networks.len() + network.0 as usize;
         let heard = &mut self.heard[place];
         heard.at = step.now.time;
@@ -63,7 +63,7 @@ impl Membership {
     }
 
     /// Sends this node's heartbeats, and begins a regroup if somebody was silent for too long.
-    pub(super) fn heartbeat_tick(&mut self, step: &mut Step<'_>) {
+    pub(super) fn heartbeat_tick(&mut self, step: &mut Turn<'_>) {
         let dead = self.send_heartbeats(step);
         if !dead.is_empty() && self.regroup.is_none() {
             self.start_regroup(self.epoch + 1, step);
@@ -71,7 +71,7 @@ impl Membership {
     }
 
     /// Sends this node's heartbeats, and looks who is silent: all that the network driver does by itself.
-    pub fn send_heartbeats(&mut self, step: &mut Step<'_>) -> NodeSet {
+    pub fn send_heartbeats(&mut self, step: &mut Turn<'_>) -> NodeSet {
         self.schedule_heartbeat(step);
         let (config, now) = (step.config, step.now.time);
         let profile = &config.profile;
@@ -86,7 +86,8 @@ impl Membership {
                 {
                     continue;
                 }
-                let body = Body::Heartbeat { epoch: self.epoch, members: self.members.bits() };
+                let body =
+                    ClusterBody::Heartbeat { epoch: self.epoch, members: self.members.bits() };
                 self.send_on(network, node, body, step);
                 let place = index(node) * config.networks.len() + network.0 as usize;
                 let heard = &mut self.heard[place];
@@ -110,14 +111,16 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
-        let Ok(Packet { header, body: Body::Heartbeat { .. } }) = Packet::decode(bytes) else {
+        let Ok(Packet { header, body: ClusterBody::Heartbeat { .. } }) = Packet::decode(bytes)
+        else {
             return;
         };
         let sender = NodeId(header.from);
         let known = address(step, sender, network) == Some(from);
-        if self.mode == Mode::Member && known && sender != step.me && self.is_current(&header) {
+        if self.mode == MemberMode::Member && known && sender != step.me && self.is_current(&header)
+        {
             self.hear(sender, network, step);
         }
     }
@@ -128,9 +131,9 @@ impl Membership {
     }
 
     /// The next heartbeat is due at this node's own place within the period, so that not all send at once.
-    pub(super) fn schedule_heartbeat(&mut self, step: &Step<'_>) {
+    pub(super) fn schedule_heartbeat(&mut self, step: &Turn<'_>) {
         let alone = self.members.len() < 2;
-        if alone || self.silenced || self.mode != Mode::Member {
+        if alone || self.silenced || self.mode != MemberMode::Member {
             self.heartbeat_due = None;
             return;
         }
@@ -143,13 +146,13 @@ impl Membership {
     }
 
     /// A node has become a member: it has as long as everybody to be heard.
-    pub(super) fn expect(&mut self, node: NodeId, step: &Step<'_>) {
+    pub(super) fn expect(&mut self, node: NodeId, step: &Turn<'_>) {
         let networks = step.config.networks.len();
         let lost_after = step.config.profile.heartbeat;
         for heard in &mut self.heard[index(node) * networks..][..networks] {
-            let Heard { at, lost } = *heard;
+            let LastHeard { at, lost } = *heard;
             let stale = lost || step.now.time.since(at) > lost_after;
-            *heard = Heard { at: step.now.time, lost: stale };
+            *heard = LastHeard { at: step.now.time, lost: stale };
         }
     }
 }

@@ -12,12 +12,13 @@
 //! that only paused or unreachable nodes know of does not hold it up. Members that fail meanwhile, or a
 //! sponsor that dies, end the attempt, and the joiner begins anew with another incarnation.
 
-use super::{Membership, Mode, index};
+use super::{MemberMode, Membership, index};
 use crate::base::SimTime;
-use crate::cluster::step::{Asker, Notice, Step};
-use crate::cluster::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Observation, Update};
+use crate::cluster::step::{Asker, Notice, Turn};
+use crate::cluster::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Sighting, Update};
 use crate::wire::cluster::{
-    Applicant, Body, Header, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet, Wire, errors,
+    Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet,
+    Wire, errors,
 };
 
 /// What a joiner is doing.
@@ -69,7 +70,7 @@ enum SponsorStage {
 
 /// A join through another member.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Pending {
+pub(super) struct PendingJoin {
     joiner: NodeId,
     incarnation: u64,
     sponsor: NodeId,
@@ -92,13 +93,13 @@ impl Joining {
 impl Membership {
     /// Looks for a sponsor. Ends in `SnapshotArrived`, `NoSponsor` or `JoinRefused`. `SnapshotArrived` comes
     /// again if the attempt fails later.
-    pub fn join(&mut self, step: &mut Step<'_>) {
+    pub fn join(&mut self, step: &mut Turn<'_>) {
         self.seek(0, step);
     }
 
-    fn seek(&mut self, failed: u32, step: &mut Step<'_>) {
+    fn seek(&mut self, failed: u32, step: &mut Turn<'_>) {
         self.begin(step);
-        self.mode = Mode::Joining;
+        self.mode = MemberMode::Joining;
         let now = step.now.time;
         self.joining = Some(Joining {
             stage: JoinStage::Seeking,
@@ -112,7 +113,7 @@ impl Membership {
     }
 
     /// The snapshot is loaded: the sponsor may admit this node (it proposes `NodeUp`).
-    pub fn loaded(&mut self, sequence: u64, step: &mut Step<'_>) {
+    pub fn loaded(&mut self, sequence: u64, step: &mut Turn<'_>) {
         let Some(joining) = &mut self.joining else { return };
         let JoinStage::Loading { sponsor, sequence: arrived } = joining.stage else { return };
         if arrived == sequence {
@@ -124,10 +125,10 @@ impl Membership {
 
     pub(super) fn on_offer(
         &mut self,
-        header: &Header,
+        header: &ClusterHeader,
         network: NetworkId,
         state: u8,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let now = step.now.time;
         let profile = &step.config.profile;
@@ -151,7 +152,12 @@ impl Membership {
         }
     }
 
-    pub(super) fn on_refusal(&mut self, header: &Header, error: ClusterError, step: &mut Step<'_>) {
+    pub(super) fn on_refusal(
+        &mut self,
+        header: &ClusterHeader,
+        error: ClusterError,
+        step: &mut Turn<'_>,
+    ) {
         if header.to_incarnation != self.incarnation {
             return;
         }
@@ -163,7 +169,7 @@ impl Membership {
     }
 
     /// An attempt to join has failed.
-    fn attempt_failed(&mut self, error: ClusterError, step: &mut Step<'_>) {
+    fn attempt_failed(&mut self, error: ClusterError, step: &mut Turn<'_>) {
         let Some(joining) = &self.joining else { return };
         if joining.stage == JoinStage::Resting {
             return;
@@ -191,7 +197,7 @@ impl Membership {
         let rest = step.config.profile.join_probe * (1 + index(step.me) as u64);
         let until = step.now.time + rest;
         self.begin(step);
-        self.mode = Mode::Joining;
+        self.mode = MemberMode::Joining;
         let stage = JoinStage::Resting;
         let members = NodeSet::EMPTY;
         self.joining =
@@ -207,7 +213,7 @@ impl Membership {
         joining.into_iter().chain(sponsoring).min()
     }
 
-    pub(super) fn join_deadline(&mut self, step: &mut Step<'_>) {
+    pub(super) fn join_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
             self.abort_join(errors::JOIN_ABORTED, step);
@@ -236,18 +242,18 @@ impl Membership {
                 let applicant = self.applicant(step);
                 let me = step.me;
                 for node in step.config.node_ids().filter(|&node| node != me) {
-                    self.send_everywhere(node, Body::Probe(applicant), step);
+                    self.send_everywhere(node, ClusterBody::Probe(applicant), step);
                 }
             }
             JoinStage::Asked(sponsor) => {
                 let applicant = self.applicant(step);
-                self.send_everywhere(sponsor, Body::Join(applicant), step);
+                self.send_everywhere(sponsor, ClusterBody::Join(applicant), step);
             }
             _ => {}
         }
     }
 
-    fn applicant(&self, step: &Step<'_>) -> Applicant {
+    fn applicant(&self, step: &Turn<'_>) -> Applicant {
         let version = step.config.profile.version as u32 + 1;
         // A version works with itself and the one before it (rolling upgrades).
         let version_lowest = version.saturating_sub(1).max(1);
@@ -259,7 +265,7 @@ impl Membership {
         sponsor: NodeId,
         message: (u64, u64, Vec<(NodeId, u64)>),
         bytes: &[u8],
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let (epoch, sequence, members) = message;
         let Some(joining) = self.joining.as_mut() else { return };
@@ -281,9 +287,14 @@ impl Membership {
 
 // The sponsor, and the other members.
 impl Membership {
-    pub(super) fn on_probe(&mut self, header: &Header, network: NetworkId, step: &mut Step<'_>) {
+    pub(super) fn on_probe(
+        &mut self,
+        header: &ClusterHeader,
+        network: NetworkId,
+        step: &mut Turn<'_>,
+    ) {
         let node = NodeId(header.from);
-        if self.mode != Mode::Member || self.silenced {
+        if self.mode != MemberMode::Member || self.silenced {
             return;
         }
         if self.stale.contains(node) {
@@ -298,20 +309,20 @@ impl Membership {
             if self.is_busy(node, header.incarnation, step) { OFFER_BUSY } else { OFFER_READY };
         let mut answer = self.header(node, step);
         answer.to_incarnation = header.incarnation;
-        let body = Body::Offer { state, members: self.members.bits() };
+        let body = ClusterBody::Offer { state, members: self.members.bits() };
         self.send_packet(network, &Packet { header: answer, body }, step);
     }
 
     pub(super) fn on_join(
         &mut self,
-        header: &Header,
+        header: &ClusterHeader,
         network: NetworkId,
         applicant: Applicant,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let (node, incarnation) = (NodeId(header.from), header.incarnation);
         let mine = header.to_incarnation == self.incarnation;
-        if self.mode != Mode::Member || !mine || self.silenced || self.stale.contains(node) {
+        if self.mode != MemberMode::Member || !mine || self.silenced || self.stale.contains(node) {
             return;
         }
         let same = |join: &Sponsoring| join.joiner == node && join.incarnation == incarnation;
@@ -342,7 +353,7 @@ impl Membership {
         joiner: NodeId,
         incarnation: u64,
         network: NetworkId,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.know(joiner, incarnation);
         self.hear(joiner, network, step);
@@ -358,7 +369,7 @@ impl Membership {
     }
 
     /// All members know of the joiner: on with it.
-    fn announced(&mut self, step: &mut Step<'_>) {
+    fn announced(&mut self, step: &mut Turn<'_>) {
         let Some(join) = &mut self.sponsoring else { return };
         if join.stage == SponsorStage::Announced && join.waiting.is_empty() {
             join.stage = SponsorStage::Snapshot;
@@ -373,7 +384,7 @@ impl Membership {
         joiner: NodeId,
         sequence: u64,
         bytes: Vec<u8>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if self.sponsoring.as_ref().is_none_or(|join| join.joiner != joiner) {
             return;
@@ -388,22 +399,22 @@ impl Membership {
     }
 
     /// The join through this node failed (error 5083): the joiner is to begin again.
-    pub fn join_failed(&mut self, joiner: NodeId, error: ClusterError, step: &mut Step<'_>) {
+    pub fn join_failed(&mut self, joiner: NodeId, error: ClusterError, step: &mut Turn<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.joiner == joiner) {
             self.end_join(error, step);
         }
     }
 
     /// Ends a join that is not proposed yet.
-    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut Step<'_>) {
+    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut Turn<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.stage != SponsorStage::Proposed) {
             self.end_join(error, step);
         }
     }
 
-    fn end_join(&mut self, error: ClusterError, step: &mut Step<'_>) {
+    fn end_join(&mut self, error: ClusterError, step: &mut Turn<'_>) {
         let Some(Sponsoring { joiner, incarnation, .. }) = self.sponsoring.take() else { return };
-        self.send_everywhere(joiner, Body::Refusal { error }, step);
+        self.send_everywhere(joiner, ClusterBody::Refusal { error }, step);
         let message = JoinMessage::End { joiner, incarnation };
         for member in self.members.without(NodeSet::only(step.me)).iter() {
             self.send_join(member, &message, step);
@@ -416,15 +427,15 @@ impl Membership {
 
     /// The update `NodeUp` was applied: `node` is a member (maybe this node itself, which then hears from
     /// the members of the snapshot). A join that a regroup has ended meanwhile is void.
-    pub fn admit(&mut self, node: NodeId, step: &mut Step<'_>) {
+    pub fn admit(&mut self, node: NodeId, step: &mut Turn<'_>) {
         if node == step.me {
             let Some(joining) = self.joining.take() else { return };
-            self.mode = Mode::Member;
+            self.mode = MemberMode::Member;
             self.members = joining.members;
             for member in joining.members.iter() {
                 self.expect(member, step);
             }
-        } else if self.mode != Mode::Member
+        } else if self.mode != MemberMode::Member
             || self.peers.get(index(node)).is_none_or(|peer| peer.incarnation == 0)
         {
             return;
@@ -438,10 +449,10 @@ impl Membership {
         if self.heartbeat_due.is_none() {
             self.schedule_heartbeat(step);
         }
-        step.observe(Observation::Members(self.members));
+        step.observe(Sighting::Members(self.members));
     }
 
-    pub(super) fn on_join_message(&mut self, from: NodeId, bytes: &[u8], step: &mut Step<'_>) {
+    pub(super) fn on_join_message(&mut self, from: NodeId, bytes: &[u8], step: &mut Turn<'_>) {
         let Ok(message) = JoinMessage::decode(bytes) else { return };
         match message {
             JoinMessage::Snapshot { epoch, sequence, members, bytes } => {
@@ -487,17 +498,17 @@ impl Membership {
         joiner: NodeId,
         incarnation: u64,
         sponsor: NodeId,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) -> Result<(), ClusterError> {
         let now = step.now.time;
-        let other = |join: &Pending| {
+        let other = |join: &PendingJoin| {
             join.joiner != joiner && self.members.contains(join.sponsor) && join.until > now
         };
         let busy = self.regroup.is_some()
             || self.members.contains(joiner)
             || self.sponsoring.is_some()
             || self.pending.as_ref().is_some_and(other);
-        if busy || index(joiner) >= self.peers.len() || self.mode != Mode::Member {
+        if busy || index(joiner) >= self.peers.len() || self.mode != MemberMode::Member {
             return Err(errors::JOIN_IN_PROGRESS);
         }
         if let Some(former) = self.pending.take() {
@@ -505,12 +516,12 @@ impl Membership {
         }
         self.know(joiner, incarnation);
         let until = now + step.config.profile.join_timeout * 4;
-        self.pending = Some(Pending { joiner, incarnation, sponsor, until });
+        self.pending = Some(PendingJoin { joiner, incarnation, sponsor, until });
         Ok(())
     }
 
     /// A regroup has ended: a joiner that is no member by it is none.
-    pub(super) fn forget_joiner(&mut self, step: &mut Step<'_>) {
+    pub(super) fn forget_joiner(&mut self, step: &mut Turn<'_>) {
         if let Some(join) = self.pending.take() {
             self.forget_attempt(join.joiner, join.incarnation);
         }
@@ -530,7 +541,7 @@ impl Membership {
 
     /// A member that probes with a new incarnation has died and started again: no need to wait until its
     /// old one is missed. A joiner that does has given up its former attempt.
-    fn notice_restart(&mut self, header: &Header, step: &mut Step<'_>) {
+    fn notice_restart(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let node = NodeId(header.from);
         let former =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
@@ -544,9 +555,9 @@ impl Membership {
         }
     }
 
-    fn is_busy(&self, node: NodeId, incarnation: u64, step: &Step<'_>) -> bool {
+    fn is_busy(&self, node: NodeId, incarnation: u64, step: &Turn<'_>) -> bool {
         let now = step.now.time;
-        let other = |join: &Pending| join.joiner != node && join.until > now;
+        let other = |join: &PendingJoin| join.joiner != node && join.until > now;
         let stuck = |join: &Sponsoring| join.joiner != node || join.incarnation != incarnation;
         self.regroup.is_some()
             || self.members.contains(node)
@@ -554,27 +565,30 @@ impl Membership {
             || self.pending.as_ref().is_some_and(other)
     }
 
-    pub(super) fn refuse(&self, header: &Header, error: ClusterError, step: &mut Step<'_>) {
+    pub(super) fn refuse(&self, header: &ClusterHeader, error: ClusterError, step: &mut Turn<'_>) {
         let to = NodeId(header.from);
         let mut answer = self.header(to, step);
         answer.to_incarnation = header.incarnation;
         // The answer to another cluster must be one that it reads.
         answer.instance = header.instance;
-        let packet = Packet { header: answer, body: Body::Refusal { error } };
+        let packet = Packet { header: answer, body: ClusterBody::Refusal { error } };
         for network in step.config.internal_networks() {
             self.send_packet(network, &packet, step);
         }
     }
 
     /// A reliable message of a node that is not known: a joiner whose join has ended is told so.
-    pub(super) fn on_stray_segment(&mut self, header: &Header, step: &mut Step<'_>) {
+    pub(super) fn on_stray_segment(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let known = self.peers[index(NodeId(header.from))].incarnation;
-        if self.mode == Mode::Member && known == 0 && header.to_incarnation == self.incarnation {
+        if self.mode == MemberMode::Member
+            && known == 0
+            && header.to_incarnation == self.incarnation
+        {
             self.refuse(header, errors::JOIN_NOT_IN_PROGRESS, step);
         }
     }
 
-    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut Step<'_>) {
+    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut Turn<'_>) {
         self.send_kind(to, KIND_JOIN, message.to_bytes(), step);
     }
 }

@@ -20,19 +20,19 @@ mod regroup;
 #[cfg(test)]
 mod tests;
 
-use super::step::{Notice, Step};
+use super::step::{Notice, Turn};
 use crate::base::{SimTime, hash_path};
-use crate::cluster::{HaltReason, NetworkId, NodeId, NodeSet, Observation};
-use crate::wire::cluster::{Body, Header, KIND_JOIN, Packet, RpcKind, Wire, errors};
+use crate::cluster::{HaltReason, NetworkId, NodeId, NodeSet, Sighting};
+use crate::wire::cluster::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
 use channel::Channel;
-use join::{Joining, Pending, Sponsoring};
-use regroup::{Arbitration, RegroupState};
+use join::{Joining, PendingJoin, Sponsoring};
+use regroup::{QuorumStanding, RegroupState};
 use std::net::Ipv4Addr;
 
 /// What a node knows of the others.
 #[derive(Debug, Default)]
 pub(super) struct Membership {
-    mode: Mode,
+    mode: MemberMode,
     /// The members as installed; empty while it is none.
     members: NodeSet,
     /// The members of which the other parts were told last.
@@ -43,7 +43,7 @@ pub(super) struct Membership {
     epoch: u64,
     peers: Vec<Peer>,
     /// By node, then by network.
-    heard: Vec<Heard>,
+    heard: Vec<LastHeard>,
     /// Networks on which this node's adapter does not work.
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
@@ -51,7 +51,7 @@ pub(super) struct Membership {
     /// The system shuts down: no more heartbeats, no more regroups (Q252974).
     silenced: bool,
     regroup: Option<Box<RegroupState>>,
-    arbitration: Arbitration,
+    arbitration: QuorumStanding,
     /// The owner of the quorum resource, as far as this node knows.
     quorum_owner: Option<NodeId>,
     /// Members that have announced their leave.
@@ -64,14 +64,14 @@ pub(super) struct Membership {
     account: u32,
     joining: Option<Joining>,
     sponsoring: Option<Sponsoring>,
-    pending: Option<Pending>,
+    pending: Option<PendingJoin>,
     /// Joiners that this sponsor cannot take any more (Q238009).
     stale: NodeSet,
 }
 
 /// What this node is.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum Mode {
+enum MemberMode {
     /// In no cluster.
     #[default]
     Down,
@@ -91,7 +91,7 @@ struct Peer {
 
 /// When a node was last heard on a network.
 #[derive(Copy, Clone, Debug)]
-struct Heard {
+struct LastHeard {
     at: SimTime,
     lost: bool,
 }
@@ -113,14 +113,14 @@ impl Membership {
     }
 
     /// This node has formed a cluster: it is its only member, and holds the quorum.
-    pub fn formed(&mut self, epoch: u64, step: &mut Step<'_>) {
+    pub fn formed(&mut self, epoch: u64, step: &mut Turn<'_>) {
         self.begin(step);
-        self.mode = Mode::Member;
+        self.mode = MemberMode::Member;
         self.members = NodeSet::only(step.me);
         self.noticed = self.members;
         self.epoch = epoch.max(self.epoch + 1);
         self.quorum_owner = Some(step.me);
-        step.observe(Observation::Members(self.members));
+        step.observe(Sighting::Members(self.members));
     }
 
     /// The node that owns the quorum resource, as every node knows from the global updates. A partition
@@ -147,9 +147,9 @@ impl Membership {
 
     /// Tells all members that this node's system shuts down: they need not wait for it to defend anything
     /// (KB 309186).
-    pub fn announce_shutdown(&mut self, step: &mut Step<'_>) {
+    pub fn announce_shutdown(&mut self, step: &mut Turn<'_>) {
         for node in self.members.without(NodeSet::only(step.me)).iter() {
-            self.send_everywhere(node, Body::ShutsDown { epoch: self.epoch }, step);
+            self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, step);
         }
     }
 
@@ -161,17 +161,17 @@ impl Membership {
     }
 
     /// Tells all members that this node leaves, and forgets them. Waits for nobody.
-    pub fn leave(&mut self, step: &mut Step<'_>) {
+    pub fn leave(&mut self, step: &mut Turn<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
         let told = self.members.or(sponsor.into_iter().collect());
         for node in told.without(NodeSet::only(step.me)).iter() {
-            self.send_everywhere(node, Body::Leave { epoch: self.epoch }, step);
+            self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
         }
         self.reset();
     }
 
     /// Adapter state as the version can see it.
-    pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut Step<'_>) {
+    pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut Turn<'_>) {
         if !step.config.profile.detects_link_failure {
             // NT 4.0 looks at its own stack only, and that does not mind a pulled cable (Q257925).
             return;
@@ -183,11 +183,11 @@ impl Membership {
     }
 
     /// Sends reliably and in order to a member or to a node that joins; to anyone else nothing is sent.
-    pub fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, step: &mut Step<'_>) {
+    pub fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, step: &mut Turn<'_>) {
         self.send_kind(to, kind.code(), body, step);
     }
 
-    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut Step<'_>) {
+    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut Turn<'_>) {
         let Some(peer) = self.peers.get_mut(index(to)) else { return };
         if peer.incarnation == 0 || to == step.me {
             return;
@@ -206,9 +206,9 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
-        if self.mode == Mode::Down {
+        if self.mode == MemberMode::Down {
             return;
         }
         let Ok(Packet { header, body }) = Packet::decode(bytes) else { return };
@@ -218,15 +218,17 @@ impl Membership {
             return;
         }
         if header.instance != instance(step) {
-            if let Body::Join(_) | Body::Probe(_) = body {
+            if let ClusterBody::Join(_) | ClusterBody::Probe(_) = body {
                 self.refuse(&header, errors::OTHER_CLUSTER, step);
             }
             return;
         }
         match body {
-            Body::Heartbeat { epoch, .. } => self.on_heartbeat(&header, network, epoch, step),
-            Body::Regroup(regroup) => self.on_regroup(&header, network, &regroup, step),
-            Body::Segment(segment) => {
+            ClusterBody::Heartbeat { epoch, .. } => {
+                self.on_heartbeat(&header, network, epoch, step)
+            }
+            ClusterBody::Regroup(regroup) => self.on_regroup(&header, network, &regroup, step),
+            ClusterBody::Segment(segment) => {
                 if !self.is_current(&header) {
                     return self.on_stray_segment(&header, step);
                 }
@@ -239,32 +241,32 @@ impl Membership {
                     self.deliver(sender, kind, body, step);
                 }
             }
-            Body::Poison { .. } => {
+            ClusterBody::Poison { .. } => {
                 let mine = header.to_incarnation == self.incarnation;
-                if mine && self.mode == Mode::Member {
+                if mine && self.mode == MemberMode::Member {
                     self.halt(HaltReason::Poisoned, step);
                 }
             }
-            Body::Leave { .. } => {
+            ClusterBody::Leave { .. } => {
                 if self.is_current(&header) {
                     self.on_leave(sender, step);
                 }
             }
-            Body::ShutsDown { .. } => {
+            ClusterBody::ShutsDown { .. } => {
                 if self.is_current(&header) && self.members.contains(sender) {
                     step.notice(Notice::ShutdownAnnounced { node: sender });
                 }
             }
-            Body::Probe(_) => self.on_probe(&header, network, step),
-            Body::Join(applicant) => self.on_join(&header, network, applicant, step),
-            Body::Offer { state, .. } => self.on_offer(&header, network, state, step),
-            Body::Refusal { error } => self.on_refusal(&header, error, step),
-            Body::Unknown { .. } => {}
+            ClusterBody::Probe(_) => self.on_probe(&header, network, step),
+            ClusterBody::Join(applicant) => self.on_join(&header, network, applicant, step),
+            ClusterBody::Offer { state, .. } => self.on_offer(&header, network, state, step),
+            ClusterBody::Refusal { error } => self.on_refusal(&header, error, step),
+            ClusterBody::Unknown { .. } => {}
         }
     }
 
     /// Acts on what is due.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         if self.heartbeat_due.is_some_and(|due| due <= now) {
             self.heartbeat_tick(step);
@@ -292,7 +294,7 @@ impl Membership {
         timers.into_iter().flatten().min()
     }
 
-    fn on_leave(&mut self, node: NodeId, step: &mut Step<'_>) {
+    fn on_leave(&mut self, node: NodeId, step: &mut Turn<'_>) {
         if self.members.contains(node) {
             self.left.insert(node);
             self.start_regroup(self.epoch_now() + 1, step);
@@ -301,7 +303,7 @@ impl Membership {
         }
     }
 
-    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut Step<'_>) {
+    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut Turn<'_>) {
         if kind == KIND_JOIN {
             self.on_join_message(from, &body, step);
         } else if let Ok(kind) = RpcKind::decode(&[kind]) {
@@ -310,13 +312,13 @@ impl Membership {
     }
 
     /// A new incarnation that knows nobody.
-    fn begin(&mut self, step: &Step<'_>) {
+    fn begin(&mut self, step: &Turn<'_>) {
         self.reset();
         // Time goes on between two starts of a service, so no incarnation comes twice.
         self.incarnation = step.now.time.nanos().max(self.incarnation + 1);
         let nodes = step.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
-        let never = Heard { at: SimTime::ZERO, lost: true };
+        let never = LastHeard { at: SimTime::ZERO, lost: true };
         self.heard = vec![never; nodes * step.config.networks.len()];
     }
 
@@ -334,7 +336,7 @@ impl Membership {
     }
 
     /// The service of this node must end.
-    fn halt(&mut self, reason: HaltReason, step: &mut Step<'_>) {
+    fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
         self.reset();
         step.notice(Notice::Halt(reason));
     }
@@ -356,13 +358,13 @@ impl Membership {
     }
 
     /// Whether this comes from the incarnation that is known, and is meant for this one.
-    fn is_current(&self, header: &Header) -> bool {
+    fn is_current(&self, header: &ClusterHeader) -> bool {
         let known = self.peers.get(index(NodeId(header.from))).map_or(0, |peer| peer.incarnation);
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
     }
 
-    fn header(&self, to: NodeId, step: &Step<'_>) -> Header {
-        Header {
+    fn header(&self, to: NodeId, step: &Turn<'_>) -> ClusterHeader {
+        ClusterHeader {
             from: step.me.0,
             to: to.0,
             instance: instance(step),
@@ -372,12 +374,12 @@ impl Membership {
     }
 
     /// Sends to a node on one network, if both have an adapter there and this node's works.
-    fn send_on(&self, network: NetworkId, to: NodeId, body: Body<'_>, step: &mut Step<'_>) {
+    fn send_on(&self, network: NetworkId, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
         let header = self.header(to, step);
         self.send_packet(network, &Packet { header, body }, step);
     }
 
-    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, step: &mut Step<'_>) {
+    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, step: &mut Turn<'_>) {
         let theirs = address(step, NodeId(packet.header.to), network);
         let (Some(to), true) = (theirs, self.works(network, step)) else { return };
         let bytes = step.out.write(|out| packet.encode(out));
@@ -385,7 +387,7 @@ impl Membership {
     }
 
     /// Sends to a node on all internal networks.
-    fn send_everywhere(&self, to: NodeId, body: Body<'_>, step: &mut Step<'_>) {
+    fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
         let config = step.config;
         for network in config.internal_networks() {
             self.send_on(network, to, body.clone(), step);
@@ -394,7 +396,7 @@ impl Membership {
 
     /// Sends what is due of the reliable messages to a node, over the internal network with the highest
     /// priority that works (Q174794).
-    fn flush(&mut self, to: NodeId, step: &mut Step<'_>) {
+    fn flush(&mut self, to: NodeId, step: &mut Turn<'_>) {
         let header = self.header(to, step);
         let route = self.route(to, step);
         let (now, profile) = (step.now.time, &step.config.profile);
@@ -402,7 +404,7 @@ impl Membership {
         let out = &mut *step.out;
         peer.channel.poll(now, profile, |segment| {
             let Some((network, to)) = route else { return };
-            let packet = Packet { header, body: Body::Segment(segment) };
+            let packet = Packet { header, body: ClusterBody::Segment(segment) };
             let bytes = out.write(|out| packet.encode(out));
             out.push(super::ClusterOutput::Send { network, to, bytes });
         });
@@ -413,7 +415,7 @@ impl Membership {
         self.rpc_due = self.peers.iter().filter_map(|peer| peer.channel.next_deadline()).min();
     }
 
-    fn route(&self, to: NodeId, step: &Step<'_>) -> Option<(NetworkId, Ipv4Addr)> {
+    fn route(&self, to: NodeId, step: &Turn<'_>) -> Option<(NetworkId, Ipv4Addr)> {
         let usable = |network: NetworkId| {
             let to = address(step, to, network).filter(|_| self.works(network, step))?;
             Some((network, to))
@@ -423,11 +425,11 @@ impl Membership {
         networks().filter(heard).find_map(usable).or_else(|| networks().find_map(usable))
     }
 
-    fn works(&self, network: NetworkId, step: &Step<'_>) -> bool {
+    fn works(&self, network: NetworkId, step: &Turn<'_>) -> bool {
         !self.down.contains(&network) && address(step, step.me, network).is_some()
     }
 
-    fn heard_at(&self, node: NodeId, network: NetworkId, step: &Step<'_>) -> Heard {
+    fn heard_at(&self, node: NodeId, network: NetworkId, step: &Turn<'_>) -> LastHeard {
         self.heard[index(node) * step.config.networks.len() + network.0 as usize]
     }
 }
@@ -436,15 +438,15 @@ fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)
 }
 
-fn address(step: &Step<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
+fn address(step: &Turn<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
     step.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
 }
 
-fn is_internal(step: &Step<'_>, network: NetworkId) -> bool {
+fn is_internal(step: &Turn<'_>, network: NetworkId) -> bool {
     step.config.internal_networks().any(|internal| internal == network)
 }
 
 /// Stands for the identity that setup gave the cluster.
-fn instance(step: &Step<'_>) -> u32 {
+fn instance(step: &Turn<'_>) -> u32 {
     hash_path(&step.config.name) as u32
 }

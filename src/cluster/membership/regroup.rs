@@ -17,19 +17,19 @@
 //! the latter the quorum lets one live. When anything else fails meanwhile, a regroup with a higher epoch
 //! begins, and overrules this one everywhere.
 
-use super::{Membership, Mode, clique, index};
+use super::{MemberMode, Membership, clique, index};
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{
-    ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, Observation, QuorumKind, Survival,
+    ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind, Sighting, Survival,
 };
-use crate::wire::cluster::{Body, Header, Proposal, Regroup, Stage, errors};
+use crate::wire::cluster::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
 
 /// A regroup while it runs.
 #[derive(Debug)]
 pub(super) struct RegroupState {
     pub epoch: u64,
-    stage: Stage,
+    stage: RegroupStage,
     /// Since when it is in this stage.
     since: SimTime,
     pub next_tick: SimTime,
@@ -51,13 +51,13 @@ pub(super) struct RegroupState {
 #[derive(Copy, Clone, Debug)]
 struct Report {
     at: SimTime,
-    stage: Stage,
+    stage: RegroupStage,
     set: u64,
 }
 
 /// Whether this node has to win, or has won, the quorum in the regroup that runs.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum Arbitration {
+pub(super) enum QuorumStanding {
     #[default]
     None,
     Pending,
@@ -65,16 +65,16 @@ pub(super) enum Arbitration {
 }
 
 /// What follows from a look at a stage.
-enum Outcome {
+enum StageOutcome {
     Stay,
-    Enter(Stage),
+    Enter(RegroupStage),
     Halt(HaltReason),
     Restart,
 }
 
 /// What the survival rules say.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
+pub(super) enum SurvivalVerdict {
     Survives,
     Arbitrates,
     Halts,
@@ -82,11 +82,11 @@ pub(super) enum Verdict {
 
 impl Membership {
     /// The arbitration it asked for has ended.
-    pub fn arbitrated(&mut self, won: bool, step: &mut Step<'_>) {
-        if self.arbitration != Arbitration::Pending {
+    pub fn arbitrated(&mut self, won: bool, step: &mut Turn<'_>) {
+        if self.arbitration != QuorumStanding::Pending {
             return;
         }
-        self.arbitration = if won { Arbitration::Won } else { Arbitration::None };
+        self.arbitration = if won { QuorumStanding::Won } else { QuorumStanding::None };
         let Some(regroup) = &mut self.regroup else { return };
         if won {
             self.quorum_owner = Some(step.me);
@@ -95,7 +95,7 @@ impl Membership {
         } else if regroup.proposal.is_some_and(|proposal| proposal.arbiter == step.me.0) {
             // Others of this partition may reach the disk: they go on without this node.
             for node in self.members.without(NodeSet::only(step.me)).iter() {
-                self.send_everywhere(node, Body::Leave { epoch: self.epoch }, step);
+                self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
             }
             self.halt(HaltReason::LostArbitration, step);
         }
@@ -113,21 +113,21 @@ impl Membership {
     }
 
     /// Begins a regroup, in the place of one that runs.
-    pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut Step<'_>) {
-        if self.mode != Mode::Member || self.silenced {
+    pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut Turn<'_>) {
+        if self.mode != MemberMode::Member || self.silenced {
             return;
         }
         if self.regroup.is_none() {
-            step.observe(Observation::RegroupBegan);
+            step.observe(Sighting::RegroupBegan);
         }
         let me = NodeSet::only(step.me);
         let if_me = |yes: bool| if yes { me } else { NodeSet::EMPTY };
         let now = step.now.time;
         let nodes = step.config.nodes.len();
-        let won = if_me(self.arbitration == Arbitration::Won);
+        let won = if_me(self.arbitration == QuorumStanding::Won);
         self.regroup = Some(Box::new(RegroupState {
             epoch,
-            stage: Stage::Activate,
+            stage: RegroupStage::Activate,
             since: now,
             next_tick: now + step.config.profile.regroup_tick,
             rows: vec![NodeSet::EMPTY; nodes],
@@ -138,19 +138,22 @@ impl Membership {
             left: self.left,
             extra: NodeSet::EMPTY,
             proposal: None,
-            reports: vec![Report { at: now, stage: Stage::Activate, set: 0 }; nodes],
+            reports: vec![Report { at: now, stage: RegroupStage::Activate, set: 0 }; nodes],
         }));
         self.abort_join(errors::JOIN_ABORTED, step);
     }
 
     pub(super) fn on_regroup(
         &mut self,
-        header: &Header,
+        header: &ClusterHeader,
         network: NetworkId,
         packet: &Regroup,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
-        if self.mode != Mode::Member || self.silenced || matches!(packet.stage, Stage::Unknown(_)) {
+        if self.mode != MemberMode::Member
+            || self.silenced
+            || matches!(packet.stage, RegroupStage::Unknown(_))
+        {
             return;
         }
         let from = NodeId(header.from);
@@ -165,7 +168,7 @@ impl Membership {
         }
         if packet.epoch > self.epoch_now() {
             // Whoever is beyond closing has done without this node's row: once more, for all.
-            let opening = packet.stage < Stage::Pruning;
+            let opening = packet.stage < RegroupStage::Pruning;
             self.start_regroup(packet.epoch + u64::from(!opening), step);
         }
         let member = self.members.contains(from);
@@ -177,9 +180,9 @@ impl Membership {
                 let hears = !self.dead.contains(from);
                 regroup.merge(from, packet, hears, step);
             }
-            None if packet.stage != Stage::Stabilized => {
+            None if packet.stage != RegroupStage::Stabilized => {
                 let status = self.status();
-                self.send_on(network, from, Body::Regroup(status), step);
+                self.send_on(network, from, ClusterBody::Regroup(status), step);
             }
             _ => {}
         }
@@ -189,7 +192,7 @@ impl Membership {
     fn status(&self) -> Regroup {
         Regroup {
             epoch: self.epoch,
-            stage: Stage::Stabilized,
+            stage: RegroupStage::Stabilized,
             members: self.members.bits(),
             left: 0,
             owners: 0,
@@ -202,16 +205,16 @@ impl Membership {
     }
 
     /// The regroup's clock has ticked.
-    pub(super) fn regroup_tick(&mut self, step: &mut Step<'_>) {
+    pub(super) fn regroup_tick(&mut self, step: &mut Turn<'_>) {
         while let Some(mut regroup) = self.regroup.take() {
             let outcome = self.look(&mut regroup, step);
             let epoch = regroup.epoch;
             self.regroup = Some(regroup);
             match outcome {
-                Outcome::Stay => break,
-                Outcome::Enter(stage) => self.enter(stage, step),
-                Outcome::Halt(reason) => return self.halt(reason, step),
-                Outcome::Restart => {
+                StageOutcome::Stay => break,
+                StageOutcome::Enter(stage) => self.enter(stage, step),
+                StageOutcome::Halt(reason) => return self.halt(reason, step),
+                StageOutcome::Restart => {
                     self.start_regroup(epoch + 1, step);
                     break;
                 }
@@ -223,40 +226,40 @@ impl Membership {
         self.send_to_candidates(packet, step);
     }
 
-    fn send_to_candidates(&self, packet: Regroup, step: &mut Step<'_>) {
+    fn send_to_candidates(&self, packet: Regroup, step: &mut Turn<'_>) {
         let extra = self.regroup.as_ref().map_or(NodeSet::EMPTY, |regroup| regroup.extra);
         let candidates = self.members.or(extra).without(self.left).without(NodeSet::only(step.me));
         for node in candidates.iter() {
-            self.send_everywhere(node, Body::Regroup(packet.clone()), step);
+            self.send_everywhere(node, ClusterBody::Regroup(packet.clone()), step);
         }
     }
 
     /// What follows in the stage this regroup is in.
-    fn look(&mut self, regroup: &mut RegroupState, step: &mut Step<'_>) -> Outcome {
+    fn look(&mut self, regroup: &mut RegroupState, step: &mut Turn<'_>) -> StageOutcome {
         let waited = step.now.time.since(regroup.since);
         let timeout = step.config.profile.regroup_stage_timeout;
         match regroup.stage {
-            Stage::Activate => {
+            RegroupStage::Activate => {
                 let expected = self.members.or(regroup.extra).without(regroup.left);
                 let expected = expected.without(self.dead).without(NodeSet::only(step.me));
                 if regroup.rows[index(step.me)].covers(expected) || waited >= timeout {
                     regroup.frozen.insert(step.me);
-                    return Outcome::Enter(Stage::Closing);
+                    return StageOutcome::Enter(RegroupStage::Closing);
                 }
-                Outcome::Stay
+                StageOutcome::Stay
             }
-            Stage::Closing => self.closing(regroup, waited, step),
+            RegroupStage::Closing => self.closing(regroup, waited, step),
             stage => {
                 if regroup.all_at(stage, step.me) {
-                    return Outcome::Enter(match stage {
-                        Stage::Pruning => Stage::Cleanup1,
-                        Stage::Cleanup1 => Stage::Cleanup2,
-                        _ => Stage::Stabilized,
+                    return StageOutcome::Enter(match stage {
+                        RegroupStage::Pruning => RegroupStage::Cleanup1,
+                        RegroupStage::Cleanup1 => RegroupStage::Cleanup2,
+                        _ => RegroupStage::Stabilized,
                     });
                 }
                 match waited >= timeout || regroup.is_someone_silent(step) {
-                    true => Outcome::Restart,
-                    false => Outcome::Stay,
+                    true => StageOutcome::Restart,
+                    false => StageOutcome::Stay,
                 }
             }
         }
@@ -266,8 +269,8 @@ impl Membership {
         &mut self,
         regroup: &mut RegroupState,
         waited: SimDuration,
-        step: &mut Step<'_>,
-    ) -> Outcome {
+        step: &mut Turn<'_>,
+    ) -> StageOutcome {
         let profile = &step.config.profile;
         let timeout = profile.regroup_stage_timeout;
         let Some(proposal) = regroup.proposal else {
@@ -276,40 +279,44 @@ impl Membership {
                 let halts = proposal.set == 0;
                 regroup.proposal = Some(proposal);
                 // The others hear of the end before this node halts.
-                return if halts { Outcome::Stay } else { self.closing(regroup, waited, step) };
+                return if halts {
+                    StageOutcome::Stay
+                } else {
+                    self.closing(regroup, waited, step)
+                };
             }
             return match waited >= timeout * 2 {
-                true => Outcome::Restart,
-                false => Outcome::Stay,
+                true => StageOutcome::Restart,
+                false => StageOutcome::Stay,
             };
         };
         let set = NodeSet::from_bits(proposal.set);
         if set.is_empty() {
-            return Outcome::Halt(HaltReason::LostRegroup);
+            return StageOutcome::Halt(HaltReason::LostRegroup);
         }
         let too_long = waited >= timeout * 2 + profile.arbitration_max;
         if !set.contains(step.me) {
             if set.iter().any(|node| regroup.has_accepted(node, proposal.set)) {
-                return Outcome::Halt(HaltReason::Pruned);
+                return StageOutcome::Halt(HaltReason::Pruned);
             }
-            return if too_long { Outcome::Restart } else { Outcome::Stay };
+            return if too_long { StageOutcome::Restart } else { StageOutcome::Stay };
         }
         if too_long || regroup.is_someone_silent(step) {
-            return Outcome::Restart;
+            return StageOutcome::Restart;
         }
         let arbiter = NodeId(proposal.arbiter);
         if proposal.arbiter == 0 || regroup.won.contains(arbiter) {
-            return Outcome::Enter(Stage::Pruning);
+            return StageOutcome::Enter(RegroupStage::Pruning);
         }
-        if arbiter == step.me && self.arbitration == Arbitration::None {
-            self.arbitration = Arbitration::Pending;
+        if arbiter == step.me && self.arbitration == QuorumStanding::None {
+            self.arbitration = QuorumStanding::Pending;
             step.notice(Notice::Arbitrate);
         }
-        Outcome::Stay
+        StageOutcome::Stay
     }
 
     /// The tie-breaker's proposal, if this node is the tie-breaker.
-    fn propose(&self, regroup: &RegroupState, step: &Step<'_>) -> Option<Proposal> {
+    fn propose(&self, regroup: &RegroupState, step: &Turn<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
         let reached = clique::component(&both, step.me);
         if reached.lowest() != Some(step.me) {
@@ -322,11 +329,13 @@ impl Membership {
         let by = step.me.0;
         let first = holder.or(set.lowest())?.0;
         let (arbiter, owner) = match self.verdict(regroup, set, holder.is_some(), step) {
-            Verdict::Halts => return Some(Proposal { by, ..Proposal::default() }),
-            Verdict::Arbitrates => (first, first),
+            SurvivalVerdict::Halts => return Some(Proposal { by, ..Proposal::default() }),
+            SurvivalVerdict::Arbitrates => (first, first),
             // Every node of a majority can coordinate its replicas.
-            Verdict::Survives if step.config.quorum == QuorumKind::MajorityNodeSet => (0, first),
-            Verdict::Survives => (0, holder.map_or(0, |owner| owner.0)),
+            SurvivalVerdict::Survives if step.config.quorum == QuorumKind::MajorityNodeSet => {
+                (0, first)
+            }
+            SurvivalVerdict::Survives => (0, holder.map_or(0, |owner| owner.0)),
         };
         Some(Proposal { by, arbiter, owner, set: set.bits() })
     }
@@ -336,8 +345,8 @@ impl Membership {
         regroup: &RegroupState,
         set: NodeSet,
         holder: bool,
-        step: &Step<'_>,
-    ) -> Verdict {
+        step: &Turn<'_>,
+    ) -> SurvivalVerdict {
         let lost = regroup.previous.without(set).without(regroup.left);
         if step.config.quorum == QuorumKind::MajorityNodeSet {
             let all = step.config.node_ids().collect::<NodeSet>().without(self.evicted);
@@ -345,12 +354,16 @@ impl Membership {
             let majority = set.and(voters).len() > voters.len() / 2;
             // A set that loses nobody cannot have become two.
             let whole = set.covers(regroup.previous);
-            return if majority || whole { Verdict::Survives } else { Verdict::Halts };
+            return if majority || whole {
+                SurvivalVerdict::Survives
+            } else {
+                SurvivalVerdict::Halts
+            };
         }
         match step.config.profile.survival {
             // Nobody has left without a word, and the owner is here.
-            Survival::QuorumOwner if lost.is_empty() && holder => Verdict::Survives,
-            Survival::QuorumOwner => Verdict::Arbitrates,
+            Survival::QuorumOwner if lost.is_empty() && holder => SurvivalVerdict::Survives,
+            Survival::QuorumOwner => SurvivalVerdict::Arbitrates,
             Survival::PreviousMajority => {
                 majority_of_previous(regroup.previous.without(regroup.left), set)
             }
@@ -358,15 +371,15 @@ impl Membership {
     }
 
     /// What a stage begins with.
-    fn enter(&mut self, stage: Stage, step: &mut Step<'_>) {
+    fn enter(&mut self, stage: RegroupStage, step: &mut Turn<'_>) {
         let Some(regroup) = &mut self.regroup else { return };
         regroup.stage = stage;
         regroup.since = step.now.time;
         let epoch = regroup.epoch;
         let set = regroup.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
         match stage {
-            Stage::Cleanup1 => self.install(epoch, set, step),
-            Stage::Cleanup2 => {
+            RegroupStage::Cleanup1 => self.install(epoch, set, step),
+            RegroupStage::Cleanup2 => {
                 let left = self.noticed.without(set);
                 self.noticed = set;
                 let owner = regroup.proposal.map_or(0, |proposal| proposal.owner);
@@ -374,17 +387,17 @@ impl Membership {
                 self.quorum_owner = quorum_owner;
                 step.notice(Notice::MembersChanged { members: set, left, quorum_owner, epoch });
             }
-            Stage::Stabilized => {
+            RegroupStage::Stabilized => {
                 let packet = regroup.packet();
                 self.send_to_candidates(packet, step);
                 self.regroup = None;
-                self.arbitration = Arbitration::None;
+                self.arbitration = QuorumStanding::None;
             }
             _ => {}
         }
     }
 
-    fn install(&mut self, epoch: u64, set: NodeSet, step: &mut Step<'_>) {
+    fn install(&mut self, epoch: u64, set: NodeSet, step: &mut Turn<'_>) {
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
             if !self.left.contains(node) {
@@ -403,13 +416,13 @@ impl Membership {
         self.dead = NodeSet::EMPTY;
         self.forget_joiner(step);
         self.schedule_heartbeat(step);
-        step.observe(Observation::Members(set));
+        step.observe(Sighting::Members(set));
     }
 }
 
 impl RegroupState {
     /// What another node says in the same regroup. `hears`: its datagrams count.
-    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &Step<'_>) {
+    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &Turn<'_>) {
         let told = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in told {
             if node != step.me
@@ -423,15 +436,15 @@ impl RegroupState {
         self.owners = self.owners.or(NodeSet::from_bits(packet.owners));
         self.previous = self.previous.or(NodeSet::from_bits(packet.members));
         self.left = self.left.or(NodeSet::from_bits(packet.left));
-        if hears && self.stage == Stage::Activate {
+        if hears && self.stage == RegroupStage::Activate {
             self.rows[index(step.me)].insert(from);
         }
         let theirs = packet.proposal;
         let better = self.proposal.is_none_or(|mine| theirs.by < mine.by);
-        if theirs.by != 0 && better && self.stage <= Stage::Closing {
+        if theirs.by != 0 && better && self.stage <= RegroupStage::Closing {
             self.proposal = Some(theirs);
         }
-        let set = if packet.stage >= Stage::Pruning { theirs.set } else { 0 };
+        let set = if packet.stage >= RegroupStage::Pruning { theirs.set } else { 0 };
         self.reports[index(from)] = Report { at: step.now.time, stage: packet.stage, set };
     }
 
@@ -467,11 +480,11 @@ impl RegroupState {
 
     fn has_accepted(&self, node: NodeId, set: u64) -> bool {
         let report = self.reports.get(index(node));
-        report.is_some_and(|report| report.stage >= Stage::Pruning && report.set == set)
+        report.is_some_and(|report| report.stage >= RegroupStage::Pruning && report.set == set)
     }
 
     /// Whether all others of the new membership have come to this stage with it.
-    fn all_at(&self, stage: Stage, me: NodeId) -> bool {
+    fn all_at(&self, stage: RegroupStage, me: NodeId) -> bool {
         let Some(proposal) = self.proposal else { return false };
         let others = NodeSet::from_bits(proposal.set).without(NodeSet::only(me));
         others.iter().all(|node| {
@@ -481,7 +494,7 @@ impl RegroupState {
     }
 
     /// Whether a node of the new membership has said nothing for too long.
-    fn is_someone_silent(&self, step: &Step<'_>) -> bool {
+    fn is_someone_silent(&self, step: &Turn<'_>) -> bool {
         let set = self.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
         let limit = step.config.profile.regroup_silence;
         let silent = |report: &Report| step.now.time.since(report.at) >= limit;
@@ -493,16 +506,16 @@ impl RegroupState {
 
 /// The rules of the research system, which counts nodes (FTCS-28 1998): nothing lost; more than half; half
 /// with the tie-breaker; of two nodes one, if it wins the quorum.
-pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> Verdict {
+pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> SurvivalVerdict {
     let stayed = set.and(previous);
     let half = stayed.len() * 2 == previous.len();
     let tie_breaker = previous.lowest().is_some_and(|node| set.contains(node));
     let most = set.covers(previous) || stayed.len() * 2 > previous.len();
     if most || (half && stayed.len() >= 2 && tie_breaker) {
-        Verdict::Survives
+        SurvivalVerdict::Survives
     } else if previous.len() == 2 && stayed.len() == 1 {
-        Verdict::Arbitrates
+        SurvivalVerdict::Arbitrates
     } else {
-        Verdict::Halts
+        SurvivalVerdict::Halts
     }
 }

@@ -2,8 +2,8 @@
 //! and resources is the failover manager's, which finds the owner and brings back its answer.
 
 use super::NodeService;
-use crate::cluster::checkpoint::Listed;
-use crate::cluster::step::{Asker, Step};
+use crate::cluster::checkpoint::ListedCheckpoint;
+use crate::cluster::step::{Asker, Turn};
 use crate::cluster::{
     ClusterError, ClusterOutput, Control, DbChange, NodeSet, QuorumKind, ResourceId, ResourceState,
     Update,
@@ -11,12 +11,12 @@ use crate::cluster::{
 use crate::registry::KeyPath;
 use crate::wire::cluster::{CheckpointMessage, RpcKind, Wire, errors};
 
-pub(super) fn refuse(request: u32, error: ClusterError, step: &mut Step<'_>) {
+pub(super) fn refuse(request: u32, error: ClusterError, step: &mut Turn<'_>) {
     step.out.push(ClusterOutput::Answer { request, result: Err(error) });
 }
 
 impl NodeService {
-    pub(super) fn control(&mut self, request: u32, control: &Control, step: &mut Step<'_>) {
+    pub(super) fn control(&mut self, request: u32, control: &Control, step: &mut Turn<'_>) {
         if !self.is_member() {
             return refuse(request, errors::SERVICE_NOT_ACTIVE, step);
         }
@@ -61,7 +61,7 @@ impl NodeService {
     }
 
     /// Proposes changes of the database; the answer comes when every member has them.
-    fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut Step<'_>) {
+    fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut Turn<'_>) {
         // What cannot be applied here would be applied nowhere, and halt every node that tried.
         if self.database.accepts(&changes).is_err() {
             return refuse(request, errors::INVALID_PARAMETER, step);
@@ -75,7 +75,7 @@ impl NodeService {
         &mut self,
         asker: Asker,
         resource: ResourceId,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         match self.database.delete_resource(resource) {
             Ok(changes) => {
@@ -90,7 +90,7 @@ impl NodeService {
         &mut self,
         asker: Asker,
         result: Result<(), ClusterError>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         match asker {
             Asker::Failover(number) => self.failover.proposed(number, result, step),
@@ -108,11 +108,11 @@ impl NodeService {
 /// Checkpoints.
 impl NodeService {
     /// The checkpoints of all resources as the database lists them.
-    pub(super) fn listed(&self) -> Vec<Listed> {
+    pub(super) fn listed(&self) -> Vec<ListedCheckpoint> {
         let all = self.database.all_checkpoints().into_iter();
         let list = |(resource, number, key)| {
             let file = self.database.checkpoint_file(resource, number);
-            Listed { resource, number, key, file }
+            ListedCheckpoint { resource, number, key, file }
         };
         all.map(list).collect()
     }
@@ -123,26 +123,26 @@ impl NodeService {
         asker: Asker,
         resource: ResourceId,
         key: &KeyPath,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let (number, changes) = match self.database.add_checkpoint(resource, key) {
             Ok(added) => added,
             Err(error) => return self.proposed(asker, Err(error), step),
         };
         let file = self.database.checkpoint_file(resource, number);
-        let listed = Listed { resource, number, key: key.clone(), file };
+        let listed = ListedCheckpoint { resource, number, key: key.clone(), file };
         let online = self.failover.state(resource) == Some(ResourceState::Online);
         self.checkpoints.add(asker, listed, changes, online, step);
     }
 
     /// Another node's administrator wants the checkpoints of all resources made anew.
-    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut Step<'_>) {
+    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut Turn<'_>) {
         if CheckpointMessage::decode(body) == Ok(CheckpointMessage::Recover) {
             self.recover_checkpoints(step);
         }
     }
 
-    fn recover_checkpoints(&mut self, step: &mut Step<'_>) {
+    fn recover_checkpoints(&mut self, step: &mut Turn<'_>) {
         let failover = &self.failover;
         let mine = |r: &ResourceId| failover.owner_of_resource(*r) == Some(step.me);
         let all = self.database.all_checkpoints().into_iter();

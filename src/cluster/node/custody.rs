@@ -1,13 +1,13 @@
 //! The quorum's disk on this node: who holds it, what is logged on it, when it may be given back.
 
 use super::{NodeService, ServicePhase};
-use crate::cluster::step::Step;
+use crate::cluster::step::Turn;
 use crate::cluster::{DiskId, GroupId, NodeId, QuorumKind};
 use crate::wire::cluster::errors;
 
 impl NodeService {
     /// Another node holds the quorum from now on, or this one, or nobody.
-    pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Step<'_>) {
+    pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         self.quorum_given &= owner == Some(step.me);
         self.membership.quorum_owner(owner);
         self.quorum.set_owner(owner, step);
@@ -16,7 +16,7 @@ impl NodeService {
     }
 
     /// Whoever owns the group of the quorum resource holds the quorum.
-    pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, step: &mut Step<'_>) {
+    pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, step: &mut Turn<'_>) {
         let its_group = step.config.quorum_resource().map(|resource| resource.group);
         // One that died meanwhile never gets it: the regroup has named who holds the quorum until somebody
         // claims the group.
@@ -35,7 +35,7 @@ impl NodeService {
 
     /// A regroup has ended, and `holder` has won the quorum. If its group was given to another node by an
     /// update that was applied before, the quorum goes where its group is.
-    pub(super) fn quorum_follows_its_group(&mut self, holder: Option<NodeId>, step: &mut Step<'_>) {
+    pub(super) fn quorum_follows_its_group(&mut self, holder: Option<NodeId>, step: &mut Turn<'_>) {
         let QuorumKind::Disk(resource) = step.config.quorum else { return };
         let owner = self.failover.owner_of_resource(resource);
         if let Some(owner) = owner.filter(|owner| Some(*owner) != holder)
@@ -47,7 +47,7 @@ impl NodeService {
 
     /// A disk is to be given up. The quorum's stays while a regroup runs: the regroup may rest on this node
     /// having won it, and whoever challenges for it next would win too.
-    pub(super) fn give_disk(&mut self, disk: DiskId, orderly: bool, step: &mut Step<'_>) {
+    pub(super) fn give_disk(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
         if Some(disk) == step.config.quorum_disk() && self.membership.is_in_regroup() {
             self.quorum_give = Some(orderly);
             return;
@@ -58,7 +58,7 @@ impl NodeService {
     }
 
     /// Gives up the quorum's disk if that had to wait for a regroup, and it is over.
-    pub(super) fn give_quorum_at_last(&mut self, step: &mut Step<'_>) {
+    pub(super) fn give_quorum_at_last(&mut self, step: &mut Turn<'_>) {
         if self.quorum_give.is_some()
             && !self.membership.is_in_regroup()
             && let (Some(orderly), Some(disk)) =
@@ -69,7 +69,7 @@ impl NodeService {
     }
 
     /// A disk has been given back.
-    pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let is_quorum = Some(disk) == step.config.quorum_disk();
         self.quorum_given |= is_quorum && self.quorum.owner() == Some(step.me);
         self.failover.disk_offline(disk, step);
@@ -84,7 +84,7 @@ impl NodeService {
     /// Changes go into the log once this node, if it is the one that holds the quorum, has opened it: a
     /// change that is applied before it is logged could be lost. One that has given the disk back, and has
     /// not yet brought the news to the others, refuses them: its successor is to be named by the next update.
-    pub(super) fn write_held_logs(&mut self, step: &mut Step<'_>) {
+    pub(super) fn write_held_logs(&mut self, step: &mut Turn<'_>) {
         let mounted = step.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(step.me);
         if is_owner && !mounted && !self.switches.fix_quorum {
@@ -102,7 +102,7 @@ impl NodeService {
     }
 
     /// The log is closed: the last step of an orderly stop gives the disk back.
-    pub(super) fn quorum_closed(&mut self, step: &mut Step<'_>) {
+    pub(super) fn quorum_closed(&mut self, step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Leaving {
             return;
         }
@@ -115,7 +115,7 @@ impl NodeService {
         }
     }
 
-    pub(super) fn left(&mut self, step: &mut Step<'_>) {
+    pub(super) fn left(&mut self, step: &mut Turn<'_>) {
         self.write_database(step);
         self.membership.leave(step);
         self.stopped(step);

@@ -2,14 +2,14 @@
 
 use super::NodeService;
 use crate::cluster::database::is_about_setup;
-use crate::cluster::step::Step;
+use crate::cluster::step::Turn;
 use crate::cluster::{
-    CLUSDB, FileOperation, HaltReason, Observation, Part, Place, RegistryAction, Ticket, Update,
+    CLUSDB, FileOperation, FilePlace, HaltReason, Part, RegistryAction, Sighting, Ticket, Update,
 };
 
 impl NodeService {
     /// Applies a global update: every member does, in the same order.
-    pub(super) fn apply(&mut self, sequence: u64, update: Update, step: &mut Step<'_>) {
+    pub(super) fn apply(&mut self, sequence: u64, update: Update, step: &mut Turn<'_>) {
         self.database.sequence = sequence;
         match update {
             Update::Database(changes) => {
@@ -30,7 +30,7 @@ impl NodeService {
     }
 
     /// The parts read the database anew.
-    pub(super) fn reload(&mut self, step: &mut Step<'_>) {
+    pub(super) fn reload(&mut self, step: &mut Turn<'_>) {
         if let Some(bytes) = self.database.quorum_log_max() {
             self.quorum.set_log_max(bytes);
         }
@@ -42,24 +42,24 @@ impl NodeService {
         let holds_quorum = self.quorum.owner() == Some(step.me);
         self.failover.load(&self.database, step);
         self.checkpoints.load(listed, holds_quorum, step);
-        step.observe(Observation::Reloaded);
+        step.observe(Sighting::Reloaded);
         if !nodes.contains(step.me) {
             self.halt(HaltReason::Evicted, step);
         }
     }
 
     /// `HKLM\Cluster` on this node is another one, and so is its copy on the disk.
-    pub(super) fn load_hive(&mut self, step: &mut Step<'_>) {
+    pub(super) fn load_hive(&mut self, step: &mut Turn<'_>) {
         let ticket = Ticket { part: Part::Database, number: 0 };
         step.registry(ticket, RegistryAction::LoadClusterHive(self.database.save()));
         self.write_database(step);
     }
 
-    pub(super) fn write_database(&mut self, step: &mut Step<'_>) {
+    pub(super) fn write_database(&mut self, step: &mut Turn<'_>) {
         self.flush = None;
         let hive = self.database.save();
         let ticket = Ticket { part: Part::Database, number: 0 };
         let put = FileOperation::put(hive, step.config.profile.database_atomic);
-        step.file(ticket, Place::Own, CLUSDB.into(), put);
+        step.file(ticket, FilePlace::Own, CLUSDB.into(), put);
     }
 }

@@ -1,13 +1,13 @@
 //! How a node comes into a cluster, by joining or by forming one, and how members come and go after that.
 
 use super::{NodeService, ServicePhase};
-use crate::cluster::step::Step;
-use crate::cluster::{Database, HaltReason, NodeId, NodeSet, Observation};
+use crate::cluster::step::Turn;
+use crate::cluster::{Database, HaltReason, NodeId, NodeSet, Sighting};
 use crate::wire::cluster::{Snapshot, Wire};
 
 impl NodeService {
     /// Nobody is there to join.
-    pub(super) fn form(&mut self, step: &mut Step<'_>) {
+    pub(super) fn form(&mut self, step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Joining {
             return;
         }
@@ -22,7 +22,7 @@ impl NodeService {
         self.quorum.arbitrate((NodeSet::only(step.me), 0), disks, step);
     }
 
-    pub(super) fn arbitrated(&mut self, won: bool, step: &mut Step<'_>) {
+    pub(super) fn arbitrated(&mut self, won: bool, step: &mut Turn<'_>) {
         match self.phase {
             ServicePhase::Arbitrating if won => {
                 self.phase = ServicePhase::Forming;
@@ -42,7 +42,7 @@ impl NodeService {
     }
 
     /// This node has the quorum and the newest database: it is the cluster.
-    pub(super) fn formed(&mut self, epoch: u64, sequence: u64, hive: &[u8], step: &mut Step<'_>) {
+    pub(super) fn formed(&mut self, epoch: u64, sequence: u64, hive: &[u8], step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Forming {
             return;
         }
@@ -59,7 +59,7 @@ impl NodeService {
         self.set_quorum_owner(me, step);
         let all = (self.membership.members(), self.membership.epoch());
         self.quorum.members_changed(all, &self.database, step);
-        step.observe(Observation::Formed);
+        step.observe(Sighting::Formed);
         self.reload(step);
         self.failover.formed(step);
     }
@@ -70,7 +70,7 @@ impl NodeService {
         members: NodeSet,
         sequence: u64,
         bytes: &[u8],
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if self.phase != ServicePhase::Joining {
             return;
@@ -92,7 +92,7 @@ impl NodeService {
     }
 
     /// The update that makes a node a member was applied.
-    pub(super) fn node_up(&mut self, node: NodeId, step: &mut Step<'_>) {
+    pub(super) fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
         self.membership.admit(node, step);
         let members = self.membership.members();
         let all = (members, self.membership.epoch());
@@ -106,7 +106,7 @@ impl NodeService {
         }
         let Some(snapshot) = self.snapshot.take() else { return };
         self.phase = ServicePhase::Member;
-        step.observe(Observation::Joined);
+        step.observe(Sighting::Joined);
         self.set_quorum_owner(snapshot.quorum_owner, step);
         self.quorum.members_changed(all, &self.database, step);
         self.reload(step);
@@ -118,7 +118,7 @@ impl NodeService {
         (members, epoch): (NodeSet, u64),
         left: NodeSet,
         quorum_owner: Option<NodeId>,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.set_quorum_owner(quorum_owner, step);
         let all = (members, epoch);

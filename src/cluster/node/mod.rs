@@ -21,7 +21,7 @@ use super::failover::Failover;
 use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
-use super::step::{Asker, Notice, Step};
+use super::step::{Asker, Notice, Turn};
 use crate::base::{Machine, Now, Outbox, SimTime};
 use crate::cluster::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
@@ -169,7 +169,7 @@ impl Machine for ClusterNode {
 
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut Step { now, config, me: *me, out, notices };
+        let step = &mut Turn { now, config, me: *me, out, notices };
         if let ClusterInput::Start { hive, switches } = input {
             service.start(hive, switches, step);
         } else if *hung {
@@ -184,7 +184,7 @@ impl Machine for ClusterNode {
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut Step { now, config, me: *me, out, notices };
+        let step = &mut Turn { now, config, me: *me, out, notices };
         match (service.phase, hung) {
             (ServicePhase::Stopped, _) => {}
             (_, true) => service.driver_deadline(step),
@@ -219,7 +219,7 @@ impl NodeService {
         matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
     }
 
-    fn on_deadline(&mut self, step: &mut Step<'_>) {
+    fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.next_deadline()) {
@@ -245,7 +245,7 @@ impl NodeService {
         self.pass_on(step);
     }
 
-    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, step: &mut Step<'_>) {
+    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Stopped {
             return;
         }
@@ -270,7 +270,7 @@ impl NodeService {
         self.membership.join(step);
     }
 
-    fn input(&mut self, input: ClusterInput<'_>, step: &mut Step<'_>) {
+    fn input(&mut self, input: ClusterInput<'_>, step: &mut Turn<'_>) {
         match input {
             ClusterInput::Start { .. } => {}
             ClusterInput::Stop { shutting_down } => self.stop(shutting_down, step),
@@ -304,7 +304,7 @@ impl NodeService {
         }
     }
 
-    fn stop(&mut self, shutting_down: bool, step: &mut Step<'_>) {
+    fn stop(&mut self, shutting_down: bool, step: &mut Turn<'_>) {
         match self.phase {
             ServicePhase::Stopped | ServicePhase::Leaving => {}
             ServicePhase::Joining | ServicePhase::Arbitrating | ServicePhase::Forming => {
@@ -324,7 +324,7 @@ impl NodeService {
         }
     }
 
-    fn stopped(&mut self, step: &mut Step<'_>) {
+    fn stopped(&mut self, step: &mut Turn<'_>) {
         self.phase = ServicePhase::Stopped;
         step.notices.clear();
         step.log(ClusterEvent::ServiceStopped);
@@ -332,7 +332,7 @@ impl NodeService {
     }
 
     /// The service ends at once.
-    fn halt(&mut self, reason: HaltReason, step: &mut Step<'_>) {
+    fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
         self.failover.halt(step);
         self.disks.halt(step);
         if reason == HaltReason::CannotStart {
@@ -347,7 +347,7 @@ impl NodeService {
 
 /// The drivers of a service that hangs.
 impl NodeService {
-    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut Step<'_>) {
+    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut Turn<'_>) {
         match input {
             ClusterInput::Datagram { network, from, bytes } => {
                 self.membership.driver_datagram(network, from, bytes, step);
@@ -359,7 +359,7 @@ impl NodeService {
         }
     }
 
-    fn driver_deadline(&mut self, step: &mut Step<'_>) {
+    fn driver_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.driver_deadline()) {
@@ -374,7 +374,7 @@ impl NodeService {
 /// Notices.
 impl NodeService {
     /// Passes on what the parts have told, and what that makes others tell, until nobody tells anything.
-    fn pass_on(&mut self, step: &mut Step<'_>) {
+    fn pass_on(&mut self, step: &mut Turn<'_>) {
         for _ in 0..NOTICES_MAX {
             if step.notices.is_empty() && self.quorum_give.is_some() {
                 self.give_quorum_at_last(step);
@@ -389,7 +389,7 @@ impl NodeService {
         panic!("parts of the cluster service tell each other things for ever");
     }
 
-    fn notice(&mut self, notice: Notice, step: &mut Step<'_>) {
+    fn notice(&mut self, notice: Notice, step: &mut Turn<'_>) {
         let quorum_disk = step.config.quorum_disk();
         match notice {
             Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, step),
@@ -484,7 +484,7 @@ impl NodeService {
         }
     }
 
-    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut Step<'_>) {
+    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut Turn<'_>) {
         match kind {
             RpcKind::GlobalUpdate => self.updates.rpc(from, body, step),
             RpcKind::Failover => self.failover.rpc(from, body, step),

@@ -11,8 +11,8 @@
 
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::disks::DiskDriver;
-use crate::cluster::step::{Notice, Step};
-use crate::cluster::{ClusterEvent, DiskId, Observation, Part, ScsiCommand, ScsiResult, Ticket};
+use crate::cluster::step::{Notice, Turn};
+use crate::cluster::{ClusterEvent, DiskId, Part, ScsiCommand, ScsiResult, Sighting, Ticket};
 
 /// An arbitration for the quorum disk.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ impl Arbitration {
         manner: Manner,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if self.is_running() {
             return;
@@ -86,7 +86,7 @@ impl Arbitration {
         self.earliest = now + profile.arbitration_min;
         self.latest = now + profile.arbitration_max;
         let challenge = matches!(manner, Manner::Challenge { .. });
-        step.observe(Observation::ArbitrationBegan { challenge });
+        step.observe(Sighting::ArbitrationBegan { challenge });
         match manner {
             Manner::Defend | Manner::Keep => {
                 let at_once = manner == Manner::Keep || profile.arbitration_min.is_zero();
@@ -112,7 +112,7 @@ impl Arbitration {
         result: ScsiResult,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if ticket.number != self.command || !self.is_running() {
             return;
@@ -166,7 +166,7 @@ impl Arbitration {
     }
 
     /// Acts on what is due.
-    pub fn on_deadline(&mut self, disk: DiskId, disks: &mut DiskDriver, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, disk: DiskId, disks: &mut DiskDriver, step: &mut Turn<'_>) {
         let now = step.now.time;
         if self.next_deadline().is_none_or(|at| at > now) {
             return;
@@ -221,16 +221,16 @@ impl Arbitration {
         }
     }
 
-    fn send(&mut self, disk: DiskId, command: ScsiCommand, step: &mut Step<'_>) {
+    fn send(&mut self, disk: DiskId, command: ScsiCommand, step: &mut Turn<'_>) {
         self.command = self.command.wrapping_add(1);
         self.sent = step.now.time;
         let ticket = Ticket { part: Part::Quorum, number: self.command };
         step.scsi(ticket, disk, command);
     }
 
-    fn end(&mut self, won: bool, step: &mut Step<'_>) {
+    fn end(&mut self, won: bool, step: &mut Turn<'_>) {
         self.phase = ArbitrationPhase::Idle;
-        step.observe(Observation::ArbitrationEnded { won });
+        step.observe(Sighting::ArbitrationEnded { won });
         step.notice(Notice::Arbitrated { won });
     }
 }

@@ -5,7 +5,7 @@
 //! product reaches the files from another node was not published.) Operations can be repeated without harm.
 
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{FileOperation, FileResult, NodeId, Ticket};
 use crate::wire::cluster::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::BTreeMap;
@@ -25,14 +25,14 @@ const RETRY: SimDuration = SimDuration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct Files {
     /// Requests of this node, by a number that other nodes see.
-    mine: BTreeMap<u32, Request>,
+    mine: BTreeMap<u32, FileRequest>,
     /// Requests of others that wait until the files can be reached, with the number they gave.
     theirs: Vec<(NodeId, u32, String, QuorumFileOperation)>,
     count: u32,
 }
 
 #[derive(Debug)]
-struct Request {
+struct FileRequest {
     ticket: Ticket,
     path: String,
     operation: QuorumFileOperation,
@@ -66,7 +66,7 @@ impl Files {
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if self.mine.len() >= REQUESTS_MAX {
             let result = QuorumFileResult::Failed;
@@ -74,17 +74,17 @@ impl Files {
         }
         self.count = self.count.wrapping_add(1);
         let until = step.now.time + PATIENCE;
-        let request = Request { ticket, path, operation, until, rest: None, asked: None };
+        let request = FileRequest { ticket, path, operation, until, rest: None, asked: None };
         self.mine.insert(self.count, request);
     }
 
     /// Sends what waits to where the files are: to this node itself (`is_here`), or to their owner.
-    pub fn send(&mut self, is_here: bool, owner: Option<NodeId>, step: &mut Step<'_>) -> Vec<Task> {
+    pub fn send(&mut self, is_here: bool, owner: Option<NodeId>, step: &mut Turn<'_>) -> Vec<Task> {
         let mut tasks = Vec::new();
         let to = if is_here { Some(step.me) } else { owner.filter(|node| *node != step.me) };
         let Some(to) = to else { return tasks };
         let now = step.now.time;
-        let is_due = |r: &Request| r.asked != Some(to) && r.rest.is_none_or(|at| at <= now);
+        let is_due = |r: &FileRequest| r.asked != Some(to) && r.rest.is_none_or(|at| at <= now);
         for (number, request) in self.mine.iter_mut().filter(|(_, r)| is_due(r)) {
             (request.asked, request.rest) = (Some(to), None);
             if is_here {
@@ -119,7 +119,7 @@ impl Files {
     }
 
     /// A message of another node.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
                 if self.theirs.len() < REQUESTS_MAX {
@@ -146,7 +146,7 @@ impl Files {
     }
 
     /// Requests that came although this node does not hold the quorum are sent back.
-    pub fn send_back(&mut self, step: &mut Step<'_>) {
+    pub fn send_back(&mut self, step: &mut Turn<'_>) {
         for (node, number, ..) in std::mem::take(&mut self.theirs) {
             step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
@@ -154,7 +154,7 @@ impl Files {
 
     /// An operation has ended here. Something that failed on a volume that is about to go is asked again of
     /// the next owner, if `again`.
-    pub fn ended(&mut self, purpose: For, outcome: FileResult, again: bool, step: &mut Step<'_>) {
+    pub fn ended(&mut self, purpose: For, outcome: FileResult, again: bool, step: &mut Turn<'_>) {
         let result = match outcome {
             FileResult::Done => QuorumFileResult::Done,
             FileResult::Content(None) => QuorumFileResult::Missing,
@@ -176,7 +176,7 @@ impl Files {
     }
 
     /// Requests nobody could serve for too long end; those that rested may be sent again.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         while let Some((number, request)) = self.mine.first_key_value() {
             if request.until > now {
@@ -195,7 +195,7 @@ impl Files {
         self.mine.values().filter_map(|request| request.rest).chain(oldest).min()
     }
 
-    fn finish(&mut self, number: u32, result: QuorumFileResult, step: &mut Step<'_>) {
+    fn finish(&mut self, number: u32, result: QuorumFileResult, step: &mut Turn<'_>) {
         if let Some(request) = self.mine.remove(&number) {
             step.notice(Notice::QuorumFileDone { ticket: request.ticket, result });
         }
@@ -214,6 +214,6 @@ fn work(operation: &QuorumFileOperation) -> FileOperation {
     }
 }
 
-fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut Step<'_>) {
+fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut Turn<'_>) {
     step.send(to, RpcKind::QuorumFile, &FileMessage::Answer { number, result });
 }

@@ -8,11 +8,11 @@
 //!
 //! Jobs are done one at a time in their order.
 
-use super::Purpose;
-use super::log::{self, Checkpoint, Record};
-use super::volume::Volume;
+use super::FilePurpose;
+use super::log::{self, LogCheckpoint, LogRecord};
+use super::volume::QuorumVolume;
 use crate::base::SimTime;
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{
     ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason,
 };
@@ -31,7 +31,7 @@ const JOBS_MAX: usize = 256;
 
 /// The quorum log of the node that holds the quorum.
 #[derive(Debug, Default)]
-pub(super) struct Journal {
+pub(super) struct QuorumJournal {
     /// Whether the log is there to be written.
     is_open: bool,
     /// The number of the last checkpoint.
@@ -48,8 +48,8 @@ pub(super) struct Journal {
     old: Vec<u32>,
     /// The number of the last change since the checkpoint.
     pub count: u64,
-    jobs: VecDeque<Job>,
-    doing: Option<Doing>,
+    jobs: VecDeque<JournalJob>,
+    doing: Option<JournalActivity>,
     /// Changes that are logged, or needed not be, and perhaps not yet applied: a checkpoint made meanwhile
     /// does not hold them. A few: one global update is under way at a time.
     recent: Vec<(u64, Vec<u8>)>,
@@ -66,14 +66,14 @@ pub(super) struct Journal {
 
 /// What the journal writes to, and what it writes. A volume that is gone ends the journal: see `forget`.
 pub(super) struct Writing<'a, 's> {
-    pub volume: &'a mut Volume<Purpose>,
+    pub volume: &'a mut QuorumVolume<FilePurpose>,
     pub database: &'a Database,
-    pub step: &'a mut Step<'s>,
+    pub step: &'a mut Turn<'s>,
 }
 
 /// Why a checkpoint is made.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Why {
+pub(super) enum CheckpointReason {
     Form,
     NodeDown,
     Opened,
@@ -84,9 +84,9 @@ pub(super) enum Why {
 
 /// Something to do.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum Job {
+enum JournalJob {
     Change { sequence: u64, body: Vec<u8> },
-    Checkpoint(Why),
+    Checkpoint(CheckpointReason),
     Off,
     Owner,
     Regroup,
@@ -96,7 +96,7 @@ enum Job {
 
 /// What is being done.
 #[derive(Debug)]
-enum Doing {
+enum JournalActivity {
     Append { record: Appended, length: usize },
     Save(Saving),
     Reset { saving: Saving, length: usize },
@@ -113,9 +113,9 @@ enum Appended {
 /// A checkpoint on its way.
 #[derive(Debug)]
 struct Saving {
-    why: Why,
+    why: CheckpointReason,
     sequence: u64,
-    checkpoint: Checkpoint,
+    checkpoint: LogCheckpoint,
     /// A change that waits for it.
     then: Option<(u64, Vec<u8>)>,
 }
@@ -127,7 +127,7 @@ pub(super) enum Told {
     Formed(Result<(), ClusterError>),
 }
 
-impl Journal {
+impl QuorumJournal {
     /// Whether the log is open.
     pub fn is_open(&self) -> bool {
         self.is_open
@@ -141,7 +141,7 @@ impl Journal {
         length: usize,
         logging: bool,
         old: Vec<u32>,
-        step: &Step<'_>,
+        step: &Turn<'_>,
     ) {
         let interval = step.config.profile.hive_checkpoint_interval;
         self.is_open = true;
@@ -155,26 +155,26 @@ impl Journal {
         self.max = Some(bytes);
     }
 
-    fn max(&self, step: &Step<'_>) -> usize {
+    fn max(&self, step: &Turn<'_>) -> usize {
         self.max.unwrap_or(step.config.profile.quorum_log_max) as usize
     }
 
     /// Asks for a checkpoint, before what was asked already if the log is only being opened.
-    pub fn checkpoint_first(&mut self, why: Why) {
-        self.jobs.push_front(Job::Checkpoint(why));
+    pub fn checkpoint_first(&mut self, why: CheckpointReason) {
+        self.jobs.push_front(JournalJob::Checkpoint(why));
     }
 
     /// Asks for a record of the new owner, before what was asked already.
     pub fn owner_first(&mut self) {
-        self.jobs.push_front(Job::Owner);
+        self.jobs.push_front(JournalJob::Owner);
     }
 
     /// Asks for a change to be logged.
-    pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut Step<'_>) {
+    pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut Turn<'_>) {
         if self.jobs.len() >= JOBS_MAX {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
         }
-        self.jobs.push_back(Job::Change { sequence, body });
+        self.jobs.push_back(JournalJob::Change { sequence, body });
     }
 
     /// A change that needs not be logged here. It is remembered until it is applied: a checkpoint made in
@@ -188,8 +188,10 @@ impl Journal {
     /// Changes are remembered until they are applied, and until a checkpoint that was begun before is done.
     fn forget_saved(&mut self, database: &Database) {
         let saved = match &self.doing {
-            Some(Doing::Save(saving) | Doing::Reset { saving, .. }) => saving.sequence,
-            Some(Doing::Append { .. }) | None => database.sequence,
+            Some(JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. }) => {
+                saving.sequence
+            }
+            Some(JournalActivity::Append { .. }) | None => database.sequence,
         };
         self.recent.retain(|(sequence, _)| *sequence > saved);
     }
@@ -200,40 +202,40 @@ impl Journal {
     }
 
     /// Nodes came or went.
-    pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &Step<'_>) {
+    pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &Turn<'_>) {
         self.wanted = wanted;
         if !self.is_open {
             return;
         }
         let again = gone && step.config.profile.checkpoint_at_every_node_down;
         if wanted && (!self.logging || again) {
-            self.jobs.push_back(Job::Checkpoint(Why::NodeDown));
+            self.jobs.push_back(JournalJob::Checkpoint(CheckpointReason::NodeDown));
         } else if wanted && gone {
             // Before anything is confirmed in the new membership.
-            self.jobs.push_front(Job::Regroup);
+            self.jobs.push_front(JournalJob::Regroup);
         } else if !wanted && self.logging {
-            self.jobs.push_back(Job::Off);
+            self.jobs.push_back(JournalJob::Off);
         }
     }
 
     /// The service stops.
     pub fn close(&mut self) {
-        self.jobs.push_back(Job::Close);
+        self.jobs.push_back(JournalJob::Close);
     }
 
     /// The disk is to be given up, `last` if no other node is there to take it.
     pub fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
-        self.jobs.push_back(Job::Release { disk, orderly, last });
+        self.jobs.push_back(JournalJob::Release { disk, orderly, last });
     }
 
     /// The quorum is not this node's any more: what waits needs not be logged here.
-    pub fn forget(&mut self, step: &mut Step<'_>) {
+    pub fn forget(&mut self, step: &mut Turn<'_>) {
         let done = self.doing.take();
         let jobs = std::mem::take(&mut self.jobs);
         if let Some(
-            Doing::Append { record: Appended::Change { sequence, .. }, .. }
-            | Doing::Save(Saving { then: Some((sequence, _)), .. })
-            | Doing::Reset { saving: Saving { then: Some((sequence, _)), .. }, .. },
+            JournalActivity::Append { record: Appended::Change { sequence, .. }, .. }
+            | JournalActivity::Save(Saving { then: Some((sequence, _)), .. })
+            | JournalActivity::Reset { saving: Saving { then: Some((sequence, _)), .. }, .. },
         ) = done
         {
             step.notice(Notice::Logged { sequence, result: Ok(()) });
@@ -241,24 +243,29 @@ impl Journal {
         for job in jobs {
             self.forget_job(job, step);
         }
-        *self = Journal {
+        *self = QuorumJournal {
             wanted: self.wanted,
             recent: std::mem::take(&mut self.recent),
             epoch: self.epoch,
             max: self.max,
             registry_fails: self.registry_fails,
-            ..Journal::default()
+            ..QuorumJournal::default()
         };
     }
 
-    fn forget_job(&mut self, job: Job, step: &mut Step<'_>) {
+    fn forget_job(&mut self, job: JournalJob, step: &mut Turn<'_>) {
         match job {
-            Job::Change { sequence, .. } => {
+            JournalJob::Change { sequence, .. } => {
                 step.notice(Notice::Logged { sequence, result: Ok(()) })
             }
-            Job::Close => step.notice(Notice::QuorumClosed),
-            Job::Release { disk, orderly, .. } => step.notice(Notice::GiveDisk { disk, orderly }),
-            Job::Checkpoint(_) | Job::Off | Job::Owner | Job::Regroup => {}
+            JournalJob::Close => step.notice(Notice::QuorumClosed),
+            JournalJob::Release { disk, orderly, .. } => {
+                step.notice(Notice::GiveDisk { disk, orderly })
+            }
+            JournalJob::Checkpoint(_)
+            | JournalJob::Off
+            | JournalJob::Owner
+            | JournalJob::Regroup => {}
         }
     }
 
@@ -268,14 +275,14 @@ impl Journal {
     }
 
     /// The periodic checkpoint.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         if self.timer.is_some_and(|at| at <= step.now.time) {
             self.timer = Some(step.now.time + profile.hive_checkpoint_interval);
             if profile.false_checkpoint_report {
                 step.log(ClusterEvent::CheckpointRecordMissing);
             }
-            self.jobs.push_back(Job::Checkpoint(Why::Timer));
+            self.jobs.push_back(JournalJob::Checkpoint(CheckpointReason::Timer));
         }
     }
 
@@ -291,15 +298,15 @@ impl Journal {
         told
     }
 
-    fn do_job(&mut self, job: Job, on: &mut Writing<'_, '_>) -> Option<Told> {
+    fn do_job(&mut self, job: JournalJob, on: &mut Writing<'_, '_>) -> Option<Told> {
         match job {
-            Job::Change { sequence, body } => self.do_change(sequence, body, on),
-            Job::Checkpoint(why) => return self.save(why, None, on),
-            Job::Off if self.wanted || !self.logging => {}
-            Job::Off => self.append(Appended::Off, &Record::Off, on),
-            Job::Owner => self.append(Appended::Owner, &Record::Owner(on.step.me), on),
-            Job::Regroup => self.append(Appended::Regroup, &Record::Regroup, on),
-            Job::Close | Job::Release { .. } => return self.do_close(job, on),
+            JournalJob::Change { sequence, body } => self.do_change(sequence, body, on),
+            JournalJob::Checkpoint(why) => return self.save(why, None, on),
+            JournalJob::Off if self.wanted || !self.logging => {}
+            JournalJob::Off => self.append(Appended::Off, &LogRecord::Off, on),
+            JournalJob::Owner => self.append(Appended::Owner, &LogRecord::Owner(on.step.me), on),
+            JournalJob::Regroup => self.append(Appended::Regroup, &LogRecord::Regroup, on),
+            JournalJob::Close | JournalJob::Release { .. } => return self.do_close(job, on),
         }
         None
     }
@@ -313,34 +320,34 @@ impl Journal {
         } else if length > max {
             on.step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
         } else if !self.logging || self.is_spoilt {
-            self.save(Why::NodeDown, Some((sequence, body)), on);
+            self.save(CheckpointReason::NodeDown, Some((sequence, body)), on);
         } else if self.length + length > max {
-            self.save(Why::LogFull, Some((sequence, body)), on);
+            self.save(CheckpointReason::LogFull, Some((sequence, body)), on);
         } else {
             let mut bytes = Vec::new();
             self.put_change(sequence, self.count + 1, &body, &mut bytes);
             let record = Appended::Change { sequence, body };
-            self.doing = Some(Doing::Append { record, length: bytes.len() });
-            on.volume.begin(Purpose::Journal, LOG, FileOperation::Append(bytes), on.step);
+            self.doing = Some(JournalActivity::Append { record, length: bytes.len() });
+            on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
         }
     }
 
     fn put_change(&self, sequence: u64, number: u64, body: &[u8], out: &mut Vec<u8>) {
-        let record = Record::Change { number, body: body.to_vec() };
+        let record = LogRecord::Change { number, body: body.to_vec() };
         log::put(self.epoch, sequence, &record, out);
     }
 
-    fn append(&mut self, appended: Appended, record: &Record, on: &mut Writing<'_, '_>) {
+    fn append(&mut self, appended: Appended, record: &LogRecord, on: &mut Writing<'_, '_>) {
         let mut bytes = Vec::new();
         log::put(self.epoch, on.database.sequence, record, &mut bytes);
-        self.doing = Some(Doing::Append { record: appended, length: bytes.len() });
-        on.volume.begin(Purpose::Journal, LOG, FileOperation::Append(bytes), on.step);
+        self.doing = Some(JournalActivity::Append { record: appended, length: bytes.len() });
+        on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
     }
 
     /// Begins a checkpoint: the hive into a new file.
     fn save(
         &mut self,
-        why: Why,
+        why: CheckpointReason,
         then: Option<(u64, Vec<u8>)>,
         on: &mut Writing<'_, '_>,
     ) -> Option<Told> {
@@ -348,20 +355,25 @@ impl Journal {
         let mut bytes = on.database.save();
         let checksum = profile.checkpoint_checksum.then(|| crc32fast::hash(&bytes));
         if self.registry_fails {
-            if why == Why::Shutdown && profile.shutdown_checkpoint_unchecked {
+            if why == CheckpointReason::Shutdown && profile.shutdown_checkpoint_unchecked {
                 bytes.truncate(bytes.len() / 2);
             } else {
                 on.step.log(ClusterEvent::CheckpointNotObtained);
                 self.refuse(then, errors::NOT_ENOUGH_SPACE, on.step);
-                return (why == Why::Form).then_some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
+                return (why == CheckpointReason::Form)
+                    .then_some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
             }
         }
         let number = self.number.wrapping_add(1);
-        let checkpoint = Checkpoint { number, logging: self.wanted, checksum };
-        self.doing =
-            Some(Doing::Save(Saving { why, sequence: on.database.sequence, checkpoint, then }));
+        let checkpoint = LogCheckpoint { number, logging: self.wanted, checksum };
+        self.doing = Some(JournalActivity::Save(Saving {
+            why,
+            sequence: on.database.sequence,
+            checkpoint,
+            then,
+        }));
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-        on.volume.begin(Purpose::Journal, &log::checkpoint_name(number), work, on.step);
+        on.volume.begin(FilePurpose::Journal, &log::checkpoint_name(number), work, on.step);
         None
     }
 
@@ -369,37 +381,40 @@ impl Journal {
     pub fn ended(&mut self, outcome: &FileResult, on: &mut Writing<'_, '_>) -> Option<Told> {
         self.forget_saved(on.database);
         match (self.doing.take()?, outcome) {
-            (Doing::Append { record, length }, FileResult::Done) => {
+            (JournalActivity::Append { record, length }, FileResult::Done) => {
                 self.length += length;
                 self.appended(record, on.step);
                 None
             }
-            (Doing::Append { record, .. }, FileResult::Full) => {
+            (JournalActivity::Append { record, .. }, FileResult::Full) => {
                 // A new log may be smaller.
                 self.is_spoilt = true;
                 match record {
                     Appended::Change { sequence, body } => {
-                        self.save(Why::LogFull, Some((sequence, body)), on)
+                        self.save(CheckpointReason::LogFull, Some((sequence, body)), on)
                     }
                     Appended::Off | Appended::Owner | Appended::Regroup => {
-                        self.save(Why::LogFull, None, on)
+                        self.save(CheckpointReason::LogFull, None, on)
                     }
                 }
             }
-            (Doing::Save(saving), FileResult::Done) => {
+            (JournalActivity::Save(saving), FileResult::Done) => {
                 self.reset(saving, on);
                 None
             }
-            (Doing::Reset { saving, length }, FileResult::Done) => {
+            (JournalActivity::Reset { saving, length }, FileResult::Done) => {
                 self.checkpoint_made(saving, length, on)
             }
-            (Doing::Save(saving) | Doing::Reset { saving, .. }, FileResult::Full) => {
+            (
+                JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. },
+                FileResult::Full,
+            ) => {
                 on.step.log(ClusterEvent::QuorumNearlyFull);
                 on.step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
                 on.step.log(ClusterEvent::CheckpointNotObtained);
                 self.old.push(saving.checkpoint.number);
                 self.delete_old(on);
-                let is_form = saving.why == Why::Form;
+                let is_form = saving.why == CheckpointReason::Form;
                 self.refuse(saving.then, errors::NOT_ENOUGH_SPACE, on.step);
                 is_form.then_some(Told::Formed(Err(errors::DISK_FULL)))
             }
@@ -408,15 +423,15 @@ impl Journal {
     }
 
     /// The disk does not work: the service cannot keep its word any more.
-    fn failed(&mut self, doing: Doing, step: &mut Step<'_>) -> Option<Told> {
+    fn failed(&mut self, doing: JournalActivity, step: &mut Turn<'_>) -> Option<Told> {
         let (is_form, then) = match doing {
-            Doing::Save(saving) | Doing::Reset { saving, .. } => {
-                (saving.why == Why::Form, saving.then)
+            JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. } => {
+                (saving.why == CheckpointReason::Form, saving.then)
             }
-            Doing::Append { record: Appended::Change { sequence, body }, .. } => {
+            JournalActivity::Append { record: Appended::Change { sequence, body }, .. } => {
                 (false, Some((sequence, body)))
             }
-            Doing::Append { .. } => (false, None),
+            JournalActivity::Append { .. } => (false, None),
         };
         step.log(ClusterEvent::QuorumWriteFailed { error: ClusterError(21) });
         if is_form {
@@ -428,7 +443,7 @@ impl Journal {
         None
     }
 
-    fn appended(&mut self, record: Appended, step: &mut Step<'_>) {
+    fn appended(&mut self, record: Appended, step: &mut Turn<'_>) {
         match record {
             Appended::Change { sequence, body } => {
                 self.count += 1;
@@ -446,7 +461,7 @@ impl Journal {
         let profile = &on.step.config.profile;
         let max = self.max(on.step);
         let mut bytes = log::header();
-        let first = Record::Checkpoint(saving.checkpoint);
+        let first = LogRecord::Checkpoint(saving.checkpoint);
         log::put(self.epoch, saving.sequence, &first, &mut bytes);
         // A change that is being made just now was logged, and is not in the checkpoint.
         self.count = 0;
@@ -455,7 +470,7 @@ impl Journal {
             self.put_change(*sequence, self.count, body, &mut bytes);
         }
         if let Some((sequence, body)) = &saving.then {
-            let drops = saving.why == Why::LogFull && profile.full_log_drops_change;
+            let drops = saving.why == CheckpointReason::LogFull && profile.full_log_drops_change;
             if bytes.len() + log::CHANGE_HEADER + body.len() > max {
                 self.refuse(saving.then.take(), errors::LOG_EXCEEDS_MAX, on.step);
             } else if !drops {
@@ -464,8 +479,8 @@ impl Journal {
         }
         let length = bytes.len();
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-        self.doing = Some(Doing::Reset { saving, length });
-        on.volume.begin(Purpose::Journal, LOG, work, on.step);
+        self.doing = Some(JournalActivity::Reset { saving, length });
+        on.volume.begin(FilePurpose::Journal, LOG, work, on.step);
     }
 
     fn checkpoint_made(
@@ -484,29 +499,29 @@ impl Journal {
         if let Some((sequence, body)) = saving.then {
             self.appended(Appended::Change { sequence, body }, on.step);
         }
-        (saving.why == Why::Form).then_some(Told::Formed(Ok(())))
+        (saving.why == CheckpointReason::Form).then_some(Told::Formed(Ok(())))
     }
 
     fn delete_old(&mut self, on: &mut Writing<'_, '_>) {
         for number in std::mem::take(&mut self.old) {
             let name = log::checkpoint_name(number);
-            on.volume.begin(Purpose::Nothing, &name, FileOperation::Delete, on.step);
+            on.volume.begin(FilePurpose::Nothing, &name, FileOperation::Delete, on.step);
         }
     }
 
-    fn refuse(&mut self, change: Option<(u64, Vec<u8>)>, error: ClusterError, step: &mut Step<'_>) {
+    fn refuse(&mut self, change: Option<(u64, Vec<u8>)>, error: ClusterError, step: &mut Turn<'_>) {
         if let Some((sequence, _)) = change {
             step.notice(Notice::Logged { sequence, result: Err(error) });
         }
     }
 
     /// Closes the log, after a last checkpoint if the version makes one and nobody else will.
-    fn do_close(&mut self, job: Job, on: &mut Writing<'_, '_>) -> Option<Told> {
-        let last = matches!(job, Job::Close | Job::Release { last: true, .. });
+    fn do_close(&mut self, job: JournalJob, on: &mut Writing<'_, '_>) -> Option<Told> {
+        let last = matches!(job, JournalJob::Close | JournalJob::Release { last: true, .. });
         if last && on.step.config.profile.checkpoint_at_shutdown && !self.is_closing {
             self.is_closing = true;
             self.jobs.push_front(job);
-            return self.save(Why::Shutdown, None, on);
+            return self.save(CheckpointReason::Shutdown, None, on);
         }
         self.is_open = false;
         self.forget_job(job, on.step);

@@ -38,7 +38,7 @@ const MARK: u16 = 0xA55C;
 
 /// What a record tells.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Record {
+pub(super) enum LogRecord {
     /// Changes of the database.
     Change {
         /// Its number since the checkpoint. A change that was logged and never applied leaves its number to
@@ -48,7 +48,7 @@ pub(super) enum Record {
         body: Vec<u8>,
     },
     /// The hive was saved as it was after this record's number.
-    Checkpoint(Checkpoint),
+    Checkpoint(LogCheckpoint),
     /// From here on changes are not logged: every node is up.
     Off,
     /// Another node holds the quorum from here on, and had applied everything up to this record's number:
@@ -62,18 +62,18 @@ pub(super) enum Record {
 
 /// A record with when it was written.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Entry {
+pub(super) struct DatedRecord {
     /// The epoch of the membership of the node that wrote it.
     pub epoch: u64,
     /// The number of the global update it belongs to, or comes after.
     pub sequence: u64,
     /// What it tells.
-    pub record: Record,
+    pub record: LogRecord,
 }
 
 /// The record of a checkpoint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Checkpoint {
+pub(super) struct LogCheckpoint {
     /// The number of its file.
     pub number: u32,
     /// Whether changes are logged from here on.
@@ -86,7 +86,7 @@ pub(super) struct Checkpoint {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Log {
     /// Its records.
-    pub records: Vec<Entry>,
+    pub records: Vec<DatedRecord>,
     /// Bytes up to the end of the last good record.
     pub length: usize,
     /// Whether a spoilt record was cut off at the end.
@@ -108,7 +108,7 @@ pub(super) enum LogError {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Replay {
     /// The last checkpoint and the number of the last change in it.
-    pub checkpoint: Option<(u64, Checkpoint)>,
+    pub checkpoint: Option<(u64, LogCheckpoint)>,
     /// Changes after it in their order, with their sequence numbers.
     pub changes: Vec<(u64, Vec<u8>)>,
     /// Their numbers since the checkpoint.
@@ -130,7 +130,7 @@ pub(super) fn header() -> Vec<u8> {
 }
 
 /// Adds a record.
-pub(super) fn put(epoch: u64, sequence: u64, record: &Record, out: &mut Vec<u8>) {
+pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&MARK.to_le_bytes());
     out.push(kind(record));
@@ -139,17 +139,17 @@ pub(super) fn put(epoch: u64, sequence: u64, record: &Record, out: &mut Vec<u8>)
     out.extend_from_slice(&sequence.to_le_bytes());
     out.extend_from_slice(&[0; 4]);
     match record {
-        Record::Change { number, body } => {
+        LogRecord::Change { number, body } => {
             out.extend_from_slice(&number.to_le_bytes());
             out.extend_from_slice(body);
         }
-        Record::Checkpoint(checkpoint) => {
+        LogRecord::Checkpoint(checkpoint) => {
             out.extend_from_slice(&checkpoint.number.to_le_bytes());
             out.push(u8::from(checkpoint.logging) | u8::from(checkpoint.checksum.is_some()) << 1);
             out.extend_from_slice(&checkpoint.checksum.unwrap_or(0).to_le_bytes());
         }
-        Record::Owner(node) => out.push(node.0),
-        Record::Off | Record::New | Record::Regroup => {}
+        LogRecord::Owner(node) => out.push(node.0),
+        LogRecord::Off | LogRecord::New | LogRecord::Regroup => {}
     }
     let length = (out.len() - start - RECORD_HEADER) as u32;
     out[start + 3..start + 7].copy_from_slice(&length.to_le_bytes());
@@ -205,30 +205,31 @@ fn is_torn(bytes: &[u8], start: usize) -> bool {
 /// earlier is kept.
 pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
     let mut replay = Replay::default();
-    for Entry { epoch, sequence, record } in log.records {
+    for DatedRecord { epoch, sequence, record } in log.records {
         replay.epoch = replay.epoch.max(epoch);
         match record {
-            Record::Checkpoint(checkpoint) => {
+            LogRecord::Checkpoint(checkpoint) => {
                 (replay.changes, replay.numbers) = (Vec::new(), Vec::new());
                 replay.checkpoint = Some((sequence, checkpoint));
                 replay.logging = checkpoint.logging;
                 replay.tail = sequence;
             }
-            Record::Change { number, .. } if keeps_earlier && replay.numbers.contains(&number) => {}
-            Record::Change { number, body } => {
+            LogRecord::Change { number, .. }
+                if keeps_earlier && replay.numbers.contains(&number) => {}
+            LogRecord::Change { number, body } => {
                 replay.undo(|earlier, other| other >= number || earlier >= sequence);
                 replay.changes.push((sequence, body));
                 replay.numbers.push(number);
                 replay.tail = sequence;
             }
-            Record::Owner(_) => {
+            LogRecord::Owner(_) => {
                 if !keeps_earlier {
                     replay.undo(|other, _| other > sequence);
                 }
                 replay.tail = sequence;
             }
-            Record::Off => replay.logging = false,
-            Record::New | Record::Regroup => {}
+            LogRecord::Off => replay.logging = false,
+            LogRecord::New | LogRecord::Regroup => {}
         }
     }
     replay
@@ -265,14 +266,14 @@ pub(super) fn checkpoint_number(path: &str) -> Option<u32> {
     is_hex.then(|| u32::from_str_radix(digits, 16).ok()).flatten()
 }
 
-fn kind(record: &Record) -> u8 {
+fn kind(record: &LogRecord) -> u8 {
     match record {
-        Record::Change { .. } => 1,
-        Record::Checkpoint(_) => 2,
-        Record::Off => 3,
-        Record::Owner(_) => 4,
-        Record::New => 5,
-        Record::Regroup => 6,
+        LogRecord::Change { .. } => 1,
+        LogRecord::Checkpoint(_) => 2,
+        LogRecord::Off => 3,
+        LogRecord::Owner(_) => 4,
+        LogRecord::New => 5,
+        LogRecord::Regroup => 6,
     }
 }
 
@@ -285,24 +286,24 @@ fn checksum(record: &[u8]) -> u32 {
 }
 
 /// The record at the beginning of these bytes, and its length, if it is a good one.
-fn read_record(bytes: &[u8]) -> Option<(Entry, usize)> {
+fn read_record(bytes: &[u8]) -> Option<(DatedRecord, usize)> {
     let mut head = LittleEndian::new(bytes.strip_prefix(&MARK.to_le_bytes())?);
     let (kind, length) = (head.u8().ok()?, head.u32().ok()? as usize);
     let (epoch, sequence, sum) = (head.u64().ok()?, head.u64().ok()?, head.u32().ok()?);
     let mut body = LittleEndian::new(head.take(length).ok()?);
     let whole = Some(&bytes[..RECORD_HEADER + length]).filter(|whole| checksum(whole) == sum)?;
     let record = match kind {
-        1 => Record::Change { number: body.u64().ok()?, body: body.rest().to_vec() },
+        1 => LogRecord::Change { number: body.u64().ok()?, body: body.rest().to_vec() },
         2 => {
             let (number, flags) = (body.u32().ok()?, body.u8().ok().filter(|flags| *flags < 4)?);
             let checksum = (flags & 2 != 0).then_some(body.u32().ok()?);
-            Record::Checkpoint(Checkpoint { number, logging: flags & 1 != 0, checksum })
+            LogRecord::Checkpoint(LogCheckpoint { number, logging: flags & 1 != 0, checksum })
         }
-        3 => Record::Off,
-        4 => Record::Owner(NodeId(body.u8().ok()?)),
-        5 => Record::New,
-        6 => Record::Regroup,
+        3 => LogRecord::Off,
+        4 => LogRecord::Owner(NodeId(body.u8().ok()?)),
+        5 => LogRecord::New,
+        6 => LogRecord::Regroup,
         _ => return None,
     };
-    (body.left() == 0).then_some((Entry { epoch, sequence, record }, whole.len()))
+    (body.left() == 0).then_some((DatedRecord { epoch, sequence, record }, whole.len()))
 }

@@ -25,18 +25,18 @@ mod volume;
 mod votes;
 
 use super::disks::{DiskDriver, quorum_mount};
-use super::step::{Notice, Step};
+use super::step::{Notice, Turn};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::{
-    Database, DbChange, DiskId, FileOperation, FileResult, NetworkId, NetworkRole, NodeId, NodeSet,
-    Place, QuorumKind, ScsiResult, StartSwitches, Ticket,
+    Database, DbChange, DiskId, FileOperation, FilePlace, FileResult, NetworkId, NetworkRole,
+    NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
 use crate::wire::cluster::{QuorumFileOperation, Wire, errors};
 use arbitration::{Arbitration, Manner};
 use files::{Files, For};
-use journal::{Journal, Writing};
-use opening::{Opening, Stage};
-use volume::{TICKETS_MAX, Volume};
+use journal::{QuorumJournal, Writing};
+use opening::{Opening, OpeningStage};
+use volume::{QuorumVolume, TICKETS_MAX};
 use votes::Votes;
 
 /// The quorum as one node deals with it.
@@ -59,8 +59,8 @@ pub(super) struct Quorum {
     arbitration: Arbitration,
     votes: Votes,
     opening: Option<Opening>,
-    volume: Volume<Purpose>,
-    journal: Journal,
+    volume: QuorumVolume<FilePurpose>,
+    journal: QuorumJournal,
     files: Files,
     /// The disk is being given up: what fails on it now is no surprise.
     is_leaving: bool,
@@ -70,7 +70,7 @@ pub(super) struct Quorum {
 
 /// What an operation on a file is for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Purpose {
+enum FilePurpose {
     Journal,
     Opening,
     File(For),
@@ -89,7 +89,7 @@ impl Quorum {
         &mut self,
         (members, epoch): (NodeSet, u64),
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.arbitrated_in = epoch;
         let disk = match step.config.quorum {
@@ -112,11 +112,11 @@ impl Quorum {
     }
 
     /// The nodes that a majority node set is made of.
-    fn voters(&self, step: &Step<'_>) -> NodeSet {
+    fn voters(&self, step: &Turn<'_>) -> NodeSet {
         self.switches.force_quorum.unwrap_or_else(|| step.config.node_ids().collect())
     }
 
-    fn challenge_wait(&self, step: &Step<'_>) -> SimDuration {
+    fn challenge_wait(&self, step: &Turn<'_>) -> SimDuration {
         let profile = &step.config.profile;
         if profile.planted.hasty_challenger {
             profile.reservation_renewal / 3
@@ -127,7 +127,7 @@ impl Quorum {
         }
     }
 
-    fn defence(&self, members: NodeSet, step: &Step<'_>) -> Manner {
+    fn defence(&self, members: NodeSet, step: &Turn<'_>) -> Manner {
         let profile = &step.config.profile;
         let gone = self.members.without(members);
         if profile.trusts_announced_shutdown && self.announced.covers(gone) && !gone.is_empty() {
@@ -140,7 +140,7 @@ impl Quorum {
     }
 
     /// Whether no network for clients works on this node.
-    fn is_isolated(&self, step: &Step<'_>) -> bool {
+    fn is_isolated(&self, step: &Turn<'_>) -> bool {
         let Some(node) = step.config.node(step.me) else { return false };
         let for_clients = (0u8..).zip(&step.config.networks).filter(|(i, network)| {
             matches!(network.role, NetworkRole::Client | NetworkRole::All)
@@ -165,7 +165,7 @@ impl Quorum {
 
     /// This node has won while forming: mounts the quorum, replays its log over `database`. Ends in
     /// `DatabaseReady` or `CannotForm`.
-    pub fn form(&mut self, database: &Database, disks: &mut DiskDriver, step: &mut Step<'_>) {
+    pub fn form(&mut self, database: &Database, disks: &mut DiskDriver, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         self.in_cluster = true;
         if self.switches.fix_quorum {
@@ -200,7 +200,7 @@ impl Quorum {
     }
 
     /// Another node holds it from now on, or this one.
-    pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut Step<'_>) {
+    pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         if self.owner == owner {
             return;
         }
@@ -222,7 +222,7 @@ impl Quorum {
     }
 
     /// A disk has gone online on this node; if it is the quorum, its log is opened.
-    pub fn disk_online(&mut self, disk: DiskId, database: &Database, step: &mut Step<'_>) {
+    pub fn disk_online(&mut self, disk: DiskId, database: &Database, step: &mut Turn<'_>) {
         if step.config.quorum_disk() != Some(disk)
             || self.switches.fix_quorum
             || self.volume.is_open()
@@ -233,12 +233,12 @@ impl Quorum {
             self.comes_to_hold();
         }
         self.opening.get_or_insert_with(|| Opening::new(false));
-        self.volume.open(Place::Disk(disk));
+        self.volume.open(FilePlace::Disk(disk));
         self.mounted(database, step);
     }
 
     /// A disk could not be brought online on this node.
-    pub fn disk_failed(&mut self, disk: DiskId, step: &mut Step<'_>) {
+    pub fn disk_failed(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
             if opening.forms {
@@ -256,7 +256,7 @@ impl Quorum {
         disk: DiskId,
         orderly: bool,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) -> bool {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if !is_quorum || !self.volume.is_open() {
@@ -280,7 +280,7 @@ impl Quorum {
         &mut self,
         (members, epoch): (NodeSet, u64),
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
@@ -302,7 +302,7 @@ impl Quorum {
 
     /// The coordinator of a majority node set begins as soon as the regroup has chosen it, and asks again for
     /// every vote when members change.
-    fn take_set_over(&mut self, database: &Database, step: &mut Step<'_>) {
+    fn take_set_over(&mut self, database: &Database, step: &mut Turn<'_>) {
         if step.config.quorum != QuorumKind::MajorityNodeSet
             || self.owner != Some(step.me)
             || self.switches.fix_quorum
@@ -318,12 +318,12 @@ impl Quorum {
         self.mounted(database, step);
     }
 
-    fn is_alone(&self, step: &Step<'_>) -> bool {
+    fn is_alone(&self, step: &Turn<'_>) -> bool {
         self.members == NodeSet::only(step.me)
     }
 
     /// Logging is on while a node that was not evicted is down.
-    fn wants_logging(&self, database: &Database, step: &Step<'_>) -> bool {
+    fn wants_logging(&self, database: &Database, step: &Turn<'_>) -> bool {
         let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
         !self.members.covers(nodes.unwrap_or_else(|| step.config.node_ids().collect()))
     }
@@ -334,7 +334,7 @@ impl Quorum {
         sequence: u64,
         changes: &[DbChange],
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let body = changes.to_vec().to_bytes();
         let is_here = self.journal.is_open() || self.opening.is_some();
@@ -357,20 +357,20 @@ impl Quorum {
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         self.files.ask(ticket, path, operation, step);
         self.serve(step);
     }
 
     /// A message of another node about files of the quorum resource.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Step<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         self.files.rpc(from, body, step);
         self.serve(step);
     }
 
     /// The service stops: a last checkpoint, the files closed; ends in `QuorumClosed`.
-    pub fn close(&mut self, database: &Database, step: &mut Step<'_>) {
+    pub fn close(&mut self, database: &Database, step: &mut Turn<'_>) {
         self.is_closed = true;
         if self.journal.is_open() {
             self.journal.close();
@@ -386,7 +386,7 @@ impl Quorum {
         ticket: Ticket,
         result: ScsiResult,
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
             let was_running = self.arbitration.is_running();
@@ -401,7 +401,7 @@ impl Quorum {
         was_running: bool,
         (disk, skip, conditional): (DiskId, bool, bool),
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let won = was_running && !self.arbitration.is_running() && disks.is_held(disk);
         if won && self.in_cluster && self.opening.is_none() && !self.volume.is_open() {
@@ -417,7 +417,7 @@ impl Quorum {
         ticket: Ticket,
         result: FileResult,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if ticket.number > TICKETS_MAX {
             return self.votes.ended(ticket, result, self.members, step);
@@ -435,19 +435,19 @@ impl Quorum {
 
     fn file_done(
         &mut self,
-        purpose: Purpose,
+        purpose: FilePurpose,
         outcome: FileResult,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         match purpose {
-            Purpose::Nothing => {}
-            Purpose::Opening => self.opened_more(outcome, database, step),
-            Purpose::File(whom) => {
+            FilePurpose::Nothing => {}
+            FilePurpose::Opening => self.opened_more(outcome, database, step),
+            FilePurpose::File(whom) => {
                 self.files.ended(whom, outcome, self.is_leaving, step);
                 self.serve(step);
             }
-            Purpose::Journal => {
+            FilePurpose::Journal => {
                 let told = self
                     .journal
                     .ended(&outcome, &mut Writing { volume: &mut self.volume, database, step });
@@ -462,7 +462,7 @@ impl Quorum {
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
             let was_running = self.arbitration.is_running();
@@ -488,19 +488,19 @@ impl Quorum {
     }
 
     /// A quorum that is no disk is there at once.
-    fn open_volume(&mut self, step: &mut Step<'_>) {
+    fn open_volume(&mut self, step: &mut Turn<'_>) {
         match step.config.quorum {
             QuorumKind::MajorityNodeSet => {
                 let voters = self.voters(step);
                 self.votes.hold(voters, step);
                 self.volume.open_replicas(voters, step);
             }
-            QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(Place::Own),
+            QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(FilePlace::Own),
         }
     }
 
     /// The volume can be used from now on: what is on it?
-    fn mounted(&mut self, database: &Database, step: &mut Step<'_>) {
+    fn mounted(&mut self, database: &Database, step: &mut Turn<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
         self.serve(step);
         if self.switches.no_quorum_logging {
@@ -510,15 +510,15 @@ impl Quorum {
             return;
         }
         if let Some(opening) = &mut self.opening {
-            opening.stage = Stage::Listing;
-            self.volume.begin(Purpose::Opening, r"MSCS\", FileOperation::List, step);
+            opening.stage = OpeningStage::Listing;
+            self.volume.begin(FilePurpose::Opening, r"MSCS\", FileOperation::List, step);
         }
     }
 
     /// The files cannot be reached from here any more.
-    fn close_volume(&mut self, step: &mut Step<'_>) {
+    fn close_volume(&mut self, step: &mut Turn<'_>) {
         for purpose in self.volume.close() {
-            if let Purpose::File(whom) = purpose {
+            if let FilePurpose::File(whom) = purpose {
                 self.files.ended(whom, FileResult::Failed, true, step);
             }
         }
@@ -533,8 +533,8 @@ impl Quorum {
         self.files.owner_gone(step.me);
     }
 
-    fn work(&mut self, database: &Database, step: &mut Step<'_>) {
-        if matches!(&self.opening, Some(Opening { stage: Stage::Writing { .. }, .. })) {
+    fn work(&mut self, database: &Database, step: &mut Turn<'_>) {
+        if matches!(&self.opening, Some(Opening { stage: OpeningStage::Writing { .. }, .. })) {
             return;
         }
         let told = self.journal.work(&mut Writing { volume: &mut self.volume, database, step });
@@ -545,13 +545,13 @@ impl Quorum {
     }
 
     /// Sends requests for files on their way.
-    fn serve(&mut self, step: &mut Step<'_>) {
+    fn serve(&mut self, step: &mut Turn<'_>) {
         let is_here = self.volume.is_open() && !self.is_leaving;
         if self.owner.is_some_and(|owner| owner != step.me) {
             self.files.send_back(step);
         }
         for task in self.files.send(is_here, self.owner, step) {
-            let purpose = Purpose::File(task.purpose);
+            let purpose = FilePurpose::File(task.purpose);
             self.volume.begin(purpose, &task.path, task.work, step);
         }
     }

@@ -5,13 +5,13 @@
 //! made while every node was up are on the quorum only from the next checkpoint on. What happens to a log or
 //! checkpoint that is missing or damaged differs most between versions: see [`BadLog`].
 
-use super::journal::{LOG, TOMBSTONE, Told, Why, Writing};
-use super::log::{self, Checkpoint, Log, LogError, Replay};
-use super::{Purpose, Quorum};
-use crate::cluster::step::{Notice, Step};
+use super::journal::{CheckpointReason, LOG, TOMBSTONE, Told, Writing};
+use super::log::{self, Log, LogCheckpoint, LogError, Replay};
+use super::{FilePurpose, Quorum};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::{
-    BadLog, CLUSDB, ClusterError, ClusterEvent, Database, FileOperation, FileResult, HaltReason,
-    Observation, Part, Place, StartSwitches, Ticket, Update,
+    BadLog, CLUSDB, ClusterError, ClusterEvent, Database, FileOperation, FilePlace, FileResult,
+    HaltReason, Part, Sighting, StartSwitches, Ticket, Update,
 };
 use crate::registry::Checks;
 use crate::wire::cluster::{Wire, errors};
@@ -24,14 +24,14 @@ const CHECKPOINT_FILE: &str = ".CPT";
 pub(super) struct Opening {
     /// Whether the node forms a cluster.
     pub forms: bool,
-    pub stage: Stage,
+    pub stage: OpeningStage,
     /// Names of the files.
     pub names: Vec<String>,
 }
 
 /// How far it is.
 #[derive(Debug)]
-pub(super) enum Stage {
+pub(super) enum OpeningStage {
     /// The disk is being mounted.
     Mounting,
     /// The files are being listed.
@@ -39,7 +39,7 @@ pub(super) enum Stage {
     /// The log is being read.
     ReadingLog,
     /// A checkpoint is being read.
-    ReadingCheckpoint { replay: Replay, named: Option<Checkpoint> },
+    ReadingCheckpoint { replay: Replay, named: Option<LogCheckpoint> },
     /// A log is being made that says that the quorum is new.
     NewLog { database: Box<Database> },
     /// The forming node's own checkpoint is being made.
@@ -48,18 +48,18 @@ pub(super) enum Stage {
 
 /// What is to be done about a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
+pub(super) enum LogRemedy {
     /// The node's own copy of the database is used.
     Own,
     /// This checkpoint is read, and the log applied to it.
-    Load { replay: Replay, number: u32, named: Option<Checkpoint> },
+    Load { replay: Replay, number: u32, named: Option<LogCheckpoint> },
     /// No cluster can be formed.
     Refuse(ClusterError),
 }
 
 /// The state of the log as a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Found {
+pub(super) enum FoundLog {
     /// There is no file of the cluster at all.
     Empty,
     /// There is no log, or it counts as none.
@@ -73,7 +73,7 @@ pub(super) enum Found {
 impl Opening {
     /// Of a quorum whose disk is still to be mounted.
     pub fn new(forms: bool) -> Opening {
-        Opening { forms, stage: Stage::Mounting, names: Vec::new() }
+        Opening { forms, stage: OpeningStage::Mounting, names: Vec::new() }
     }
 
     /// The highest number of a checkpoint's file.
@@ -88,17 +88,17 @@ impl Opening {
     }
 
     /// The log as it was found.
-    pub fn found(&self, bytes: Option<&[u8]>) -> Found {
+    pub fn found(&self, bytes: Option<&[u8]>) -> FoundLog {
         let has = |path: &str| self.names.iter().any(|name| name.eq_ignore_ascii_case(path));
         if has(TOMBSTONE) {
-            return Found::Missing;
+            return FoundLog::Missing;
         }
         match bytes {
-            None if self.is_new() => Found::Empty,
-            None => Found::Missing,
+            None if self.is_new() => FoundLog::Empty,
+            None => FoundLog::Missing,
             Some(bytes) => match log::read(bytes) {
-                Ok(log) => Found::Good(log),
-                Err(error) => Found::Damaged(error),
+                Ok(log) => FoundLog::Good(log),
+                Err(error) => FoundLog::Damaged(error),
             },
         }
     }
@@ -111,65 +111,65 @@ impl Opening {
     /// What the node that forms does about the log.
     pub fn judge(
         &self,
-        found: Found,
+        found: FoundLog,
         own_sequence: u64,
         switches: StartSwitches,
-        step: &mut Step<'_>,
-    ) -> Verdict {
+        step: &mut Turn<'_>,
+    ) -> LogRemedy {
         let profile = &step.config.profile;
         let tombstone = self.names.iter().any(|n| n.eq_ignore_ascii_case(TOMBSTONE));
         let log = match found {
-            Found::Empty if profile.empty_quorum_is_new => return Verdict::Own,
+            FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::Own,
             // A tombstone says that the quorum is another one: the log is not missing, it is no longer valid.
-            Found::Missing if tombstone => return Verdict::Own,
-            Found::Empty | Found::Missing => return bad_log(true, switches, step),
-            Found::Damaged(_) => return bad_log(false, switches, step),
-            Found::Good(log) => log,
+            FoundLog::Missing if tombstone => return LogRemedy::Own,
+            FoundLog::Empty | FoundLog::Missing => return bad_log(true, switches, step),
+            FoundLog::Damaged(_) => return bad_log(false, switches, step),
+            FoundLog::Good(log) => log,
         };
         let replay = log::replay(log, profile.planted.keeps_earlier_record);
         if !profile.log_always_wins && own_sequence > replay.tail {
-            return Verdict::Own;
+            return LogRemedy::Own;
         }
         let named = replay.checkpoint.map(|(_, checkpoint)| checkpoint);
         // Before the checksum, the newest file was taken whatever the log said.
         let number = match named {
             // The quorum was new, and its first checkpoint was not finished.
-            None => return Verdict::Own,
+            None => return LogRemedy::Own,
             Some(checkpoint) if profile.checkpoint_checksum => Some(checkpoint.number),
             Some(_) => self.newest(),
         };
         match number {
-            Some(number) => Verdict::Load { replay, number, named },
-            None => Verdict::Own,
+            Some(number) => LogRemedy::Load { replay, number, named },
+            None => LogRemedy::Own,
         }
     }
 }
 
 /// A log that is missing or damaged.
-fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Step<'_>) -> Verdict {
+fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Turn<'_>) -> LogRemedy {
     let profile = &step.config.profile;
     match profile.bad_log {
         BadLog::Rebuild => {
             if !is_missing {
                 step.log(ClusterEvent::LogCorrupt);
             }
-            Verdict::Own
+            LogRemedy::Own
         }
         BadLog::Refuse if switches.reset_quorum_log => {
             step.log(ClusterEvent::LogCorrupt);
-            Verdict::Own
+            LogRemedy::Own
         }
         BadLog::Refuse => {
             step.log(ClusterEvent::LogCorrupt);
             step.log(ClusterEvent::LogFatal);
-            Verdict::Refuse(errors::TERMINATED)
+            LogRemedy::Refuse(errors::TERMINATED)
         }
     }
 }
 
 /// What comes of a checkpoint and the log after it.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Replayed {
+pub(super) enum ReplayedLog {
     /// The database.
     Database(Box<Database>),
     /// The node's own copy is used.
@@ -184,10 +184,10 @@ pub(super) enum Replayed {
 pub(super) fn load(
     bytes: Option<&[u8]>,
     replay: &Replay,
-    named: Option<Checkpoint>,
+    named: Option<LogCheckpoint>,
     switches: StartSwitches,
-    step: &mut Step<'_>,
-) -> Replayed {
+    step: &mut Turn<'_>,
+) -> ReplayedLog {
     let profile = &step.config.profile;
     let sum = named.and_then(|checkpoint| checkpoint.checksum);
     let is_checked = profile.checkpoint_checksum;
@@ -203,22 +203,22 @@ pub(super) fn load(
                 ClusterEvent::CheckpointNotObtained
             });
             return match profile.bad_checkpoint {
-                BadLog::Rebuild => Replayed::Own,
-                BadLog::Refuse if switches.reset_quorum_log => Replayed::Own,
+                BadLog::Rebuild => ReplayedLog::Own,
+                BadLog::Refuse if switches.reset_quorum_log => ReplayedLog::Own,
                 BadLog::Refuse => {
                     step.log(ClusterEvent::LogFatal);
-                    Replayed::Refuse(errors::TERMINATED)
+                    ReplayedLog::Refuse(errors::TERMINATED)
                 }
             };
         }
-        None => return Replayed::Own,
-        Some(Err(_)) => return Replayed::Destroyed,
+        None => return ReplayedLog::Own,
+        Some(Err(_)) => return ReplayedLog::Destroyed,
     };
     // Before the checksum the file may be newer than the log's record of it; its own number counts then.
     if let Some((sequence, _)) = replay.checkpoint.filter(|_| is_checked) {
         database.sequence = sequence;
     }
-    step.observe(Observation::ReplayBegan { sequence: database.sequence });
+    step.observe(Sighting::ReplayBegan { sequence: database.sequence });
     for (sequence, body) in &replay.changes {
         if *sequence <= database.sequence {
             continue;
@@ -227,11 +227,11 @@ pub(super) fn load(
         if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
-            step.observe(Observation::Replayed { sequence: *sequence, digest });
+            step.observe(Sighting::Replayed { sequence: *sequence, digest });
         }
         database.sequence = *sequence;
     }
-    Replayed::Database(Box::new(database))
+    ReplayedLog::Database(Box::new(database))
 }
 
 /// What this node's part of the quorum does about it.
@@ -240,17 +240,17 @@ impl Quorum {
         &mut self,
         outcome: FileResult,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let Some(mut opening) = self.opening.take() else { return };
-        match (std::mem::replace(&mut opening.stage, Stage::Mounting), outcome) {
-            (Stage::Listing, FileResult::Names(names)) => {
+        match (std::mem::replace(&mut opening.stage, OpeningStage::Mounting), outcome) {
+            (OpeningStage::Listing, FileResult::Names(names)) => {
                 opening.names = names;
-                opening.stage = Stage::ReadingLog;
+                opening.stage = OpeningStage::ReadingLog;
                 self.opening = Some(opening);
-                self.volume.begin(Purpose::Opening, LOG, FileOperation::Read, step);
+                self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, step);
             }
-            (Stage::ReadingLog, FileResult::Content(bytes)) => {
+            (OpeningStage::ReadingLog, FileResult::Content(bytes)) => {
                 let found = opening.found(bytes.as_deref());
                 if opening.forms {
                     self.judge(opening, found, database, step);
@@ -258,15 +258,15 @@ impl Quorum {
                     self.take_over(&opening, found, database, step);
                 }
             }
-            (Stage::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
+            (OpeningStage::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
                 let bytes = bytes.as_deref();
                 let loaded = load(bytes, &replay, named, self.switches, step);
                 self.loaded(opening, bytes, loaded, database, step);
             }
-            (Stage::NewLog { database: own }, FileResult::Done) => {
+            (OpeningStage::NewLog { database: own }, FileResult::Done) => {
                 self.write_first(opening, own, step);
             }
-            (Stage::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
+            (OpeningStage::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
             _ => {
                 step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 if opening.forms {
@@ -281,13 +281,13 @@ impl Quorum {
     fn judge(
         &mut self,
         mut opening: Opening,
-        found: Found,
+        found: FoundLog,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
-        let is_empty = found == Found::Empty;
+        let is_empty = found == FoundLog::Empty;
         // The cluster that begins here comes after every one that has written there.
-        if let Found::Good(log) = &found {
+        if let FoundLog::Good(log) = &found {
             let last = log.records.iter().map(|entry| entry.epoch).max().unwrap_or(0);
             self.journal.epoch = self.journal.epoch.max(last);
         }
@@ -295,23 +295,23 @@ impl Quorum {
         let profile = &step.config.profile;
         let verdict = opening.judge(found, database.sequence, self.switches, step);
         match verdict {
-            Verdict::Refuse(error) => step.notice(Notice::CannotForm { error }),
-            Verdict::Own if is_empty => {
+            LogRemedy::Refuse(error) => step.notice(Notice::CannotForm { error }),
+            LogRemedy::Own if is_empty => {
                 // A log that says so first: a power cut before the first checkpoint is done leaves no
                 // checkpoint without a log.
                 let mut bytes = log::header();
-                log::put(self.journal.epoch, database.sequence, &log::Record::New, &mut bytes);
-                opening.stage = Stage::NewLog { database: Box::new(database.clone()) };
+                log::put(self.journal.epoch, database.sequence, &log::LogRecord::New, &mut bytes);
+                opening.stage = OpeningStage::NewLog { database: Box::new(database.clone()) };
                 self.opening = Some(opening);
                 let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-                self.volume.begin(Purpose::Opening, LOG, work, step);
+                self.volume.begin(FilePurpose::Opening, LOG, work, step);
             }
-            Verdict::Own => self.write_first(opening, Box::new(database.clone()), step),
-            Verdict::Load { replay, number, named } => {
-                opening.stage = Stage::ReadingCheckpoint { replay, named };
+            LogRemedy::Own => self.write_first(opening, Box::new(database.clone()), step),
+            LogRemedy::Load { replay, number, named } => {
+                opening.stage = OpeningStage::ReadingCheckpoint { replay, named };
                 self.opening = Some(opening);
                 let path = log::checkpoint_name(number);
-                self.volume.begin(Purpose::Opening, &path, FileOperation::Read, step);
+                self.volume.begin(FilePurpose::Opening, &path, FileOperation::Read, step);
             }
         }
     }
@@ -320,21 +320,21 @@ impl Quorum {
         &mut self,
         opening: Opening,
         bytes: Option<&[u8]>,
-        loaded: Replayed,
+        loaded: ReplayedLog,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         match loaded {
-            Replayed::Database(database) => {
+            ReplayedLog::Database(database) => {
                 self.delete_unlisted(&opening, &database, step);
                 self.write_first(opening, database, step);
             }
-            Replayed::Own => self.write_first(opening, Box::new(database.clone()), step),
-            Replayed::Refuse(error) => step.notice(Notice::CannotForm { error }),
-            Replayed::Destroyed => {
+            ReplayedLog::Own => self.write_first(opening, Box::new(database.clone()), step),
+            ReplayedLog::Refuse(error) => step.notice(Notice::CannotForm { error }),
+            ReplayedLog::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
                 let replace = FileOperation::Replace(bytes.unwrap_or_default().to_vec());
-                step.file(ticket, Place::Own, CLUSDB.into(), replace);
+                step.file(ticket, FilePlace::Own, CLUSDB.into(), replace);
                 step.log(ClusterEvent::DatabaseNotOpened);
                 step.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
                 step.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
@@ -343,21 +343,21 @@ impl Quorum {
     }
 
     /// The forming node makes a checkpoint of what it has; then the database is ready.
-    fn write_first(&mut self, mut opening: Opening, database: Box<Database>, step: &mut Step<'_>) {
+    fn write_first(&mut self, mut opening: Opening, database: Box<Database>, step: &mut Turn<'_>) {
         let number = opening.newest().unwrap_or(0);
         self.journal.open(number, 0, false, opening.others(number), step);
-        self.journal.checkpoint_first(Why::Form);
+        self.journal.checkpoint_first(CheckpointReason::Form);
         let told =
             self.journal.work(&mut Writing { volume: &mut self.volume, database: &database, step });
-        opening.stage = Stage::Writing { database };
+        opening.stage = OpeningStage::Writing { database };
         self.opening = Some(opening);
         self.formed(told, step);
     }
 
-    pub(super) fn formed(&mut self, told: Option<Told>, step: &mut Step<'_>) {
+    pub(super) fn formed(&mut self, told: Option<Told>, step: &mut Turn<'_>) {
         let Some(Told::Formed(result)) = told else { return };
         let Some(opening) = self.opening.take() else { return };
-        let Stage::Writing { database } = opening.stage else { return };
+        let OpeningStage::Writing { database } = opening.stage else { return };
         match result {
             Ok(()) => {
                 self.ready(&database, step);
@@ -370,13 +370,13 @@ impl Quorum {
         }
     }
 
-    pub(super) fn ready(&self, database: &Database, step: &mut Step<'_>) {
+    pub(super) fn ready(&self, database: &Database, step: &mut Turn<'_>) {
         let (sequence, hive) = (database.sequence, database.save());
         step.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
     }
 
     /// Q251284: nobody holds the disk, so nobody can free space on it.
-    fn cannot_form_full(&mut self, step: &mut Step<'_>) {
+    fn cannot_form_full(&mut self, step: &mut Turn<'_>) {
         step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
         step.log(ClusterEvent::QuorumFull);
         step.notice(Notice::CannotForm { error: errors::DISK_FULL });
@@ -387,13 +387,13 @@ impl Quorum {
     fn take_over(
         &mut self,
         opening: &Opening,
-        found: Found,
+        found: FoundLog,
         database: &Database,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let newest = opening.newest().unwrap_or(0);
         let (mut goes_on, mut length, mut number) = (false, 0, newest);
-        if let Found::Good(log) = found {
+        if let FoundLog::Good(log) = found {
             length = log.length;
             let is_whole = !log.torn;
             let replay = log::replay(log, step.config.profile.planted.keeps_earlier_record);
@@ -413,7 +413,7 @@ impl Quorum {
                 self.journal.open(number, length, replay.logging, opening.others(number), step);
                 self.journal.count = replay.applied(database.sequence);
             }
-        } else if let Found::Damaged(_) = found {
+        } else if let FoundLog::Damaged(_) = found {
             step.log(ClusterEvent::LogCorrupt);
         }
         if !self.journal.is_open() {
@@ -422,7 +422,7 @@ impl Quorum {
         if goes_on {
             self.journal.owner_first();
         } else {
-            self.journal.checkpoint_first(Why::Opened);
+            self.journal.checkpoint_first(CheckpointReason::Opened);
         }
         self.delete_unlisted(opening, database, step);
         self.work(database, step);
@@ -430,7 +430,7 @@ impl Quorum {
 
     /// Deletes files of registry checkpoints that are in no list: whoever held the quorum when they were
     /// removed has died before it could. A new one is written only when every member has its entry.
-    fn delete_unlisted(&mut self, opening: &Opening, database: &Database, step: &mut Step<'_>) {
+    fn delete_unlisted(&mut self, opening: &Opening, database: &Database, step: &mut Turn<'_>) {
         let is_file = |name: &&String| name.to_ascii_uppercase().ends_with(CHECKPOINT_FILE);
         let mut files = opening.names.iter().filter(is_file).peekable();
         // Before SP5 nobody knows whether the database is whole.
@@ -441,7 +441,7 @@ impl Quorum {
         let file = |(resource, number, _)| database.checkpoint_file(resource, number);
         let listed: Vec<String> = all.map(file).collect();
         for name in files.filter(|name| !listed.iter().any(|it| it.eq_ignore_ascii_case(name))) {
-            self.volume.begin(Purpose::Nothing, name, FileOperation::Delete, step);
+            self.volume.begin(FilePurpose::Nothing, name, FileOperation::Delete, step);
         }
     }
 }

@@ -14,8 +14,8 @@
 
 use super::journal::LOG;
 use crate::base::LittleEndian;
-use crate::cluster::step::Step;
-use crate::cluster::{FileOperation, FileResult, NodeSet, Part, Place, Ticket};
+use crate::cluster::step::Turn;
+use crate::cluster::{FileOperation, FilePlace, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Path of the file that holds the epoch of a majority node set.
@@ -28,14 +28,14 @@ const MAGIC: [u8; 4] = *b"WSQR";
 
 /// The quorum's files, and what is being done with them for purposes of type `P`.
 #[derive(Debug)]
-pub(super) struct Volume<P> {
-    places: Vec<Place>,
+pub(super) struct QuorumVolume<P> {
+    places: Vec<FilePlace>,
     replicas: Option<Replicas<P>>,
     /// Requests sent: the number of the latest.
     count: u32,
     /// Which operation a request belongs to.
     tickets: BTreeMap<u32, u32>,
-    operations: BTreeMap<u32, Operation<P>>,
+    operations: BTreeMap<u32, VolumeOperation<P>>,
 }
 
 /// What the coordinator of a majority node set keeps in mind.
@@ -51,20 +51,20 @@ struct Replicas<P> {
 }
 
 #[derive(Debug)]
-struct Operation<P> {
-    purpose: Purpose<P>,
+struct VolumeOperation<P> {
+    purpose: VolumePurpose<P>,
     is_log: bool,
     /// Answers still to come, and good ones that are enough.
     left: usize,
     need: usize,
     good: usize,
     full: bool,
-    answer: Found,
+    answer: Consensus,
 }
 
 /// What the good answers say together.
 #[derive(Debug)]
-enum Found {
+enum Consensus {
     Done,
     /// The newest content with its epoch and version.
     Content(Option<(u64, u64, Vec<u8>)>),
@@ -72,36 +72,36 @@ enum Found {
 }
 
 #[derive(Debug)]
-enum Purpose<P> {
+enum VolumePurpose<P> {
     ReadEpoch,
     WriteEpoch(u64),
     Of(P),
 }
 
-impl<P> Default for Volume<P> {
-    fn default() -> Volume<P> {
+impl<P> Default for QuorumVolume<P> {
+    fn default() -> QuorumVolume<P> {
         let (tickets, operations) = (BTreeMap::new(), BTreeMap::new());
-        Volume { places: Vec::new(), replicas: None, count: 0, tickets, operations }
+        QuorumVolume { places: Vec::new(), replicas: None, count: 0, tickets, operations }
     }
 }
 
-impl<P> Volume<P> {
+impl<P> QuorumVolume<P> {
     /// Whether the files can be reached from here.
     pub fn is_open(&self) -> bool {
         !self.places.is_empty()
     }
 
     /// The files are there from now on.
-    pub fn open(&mut self, place: Place) {
+    pub fn open(&mut self, place: FilePlace) {
         self.places = vec![place];
     }
 
     /// This node coordinates the replicas of these nodes from now on.
-    pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut Step<'_>) {
-        self.places = nodes.iter().map(Place::Replica).collect();
+    pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut Turn<'_>) {
+        self.places = nodes.iter().map(FilePlace::Replica).collect();
         let (log, waiting) = (Vec::new(), Vec::new());
         self.replicas = Some(Replicas { epoch: None, version: 0, log, waiting });
-        self.send(Purpose::ReadEpoch, EPOCH, FileOperation::Read, step);
+        self.send(VolumePurpose::ReadEpoch, EPOCH, FileOperation::Read, step);
     }
 
     /// The files cannot be reached any more; what was being done with them ends in nothing. Returns what
@@ -113,36 +113,43 @@ impl<P> Volume<P> {
         let waiting = waiting.into_iter().map(|(purpose, ..)| purpose);
         let operations = std::mem::take(&mut self.operations).into_values();
         let open = operations.filter_map(|operation| match operation.purpose {
-            Purpose::Of(purpose) => Some(purpose),
-            Purpose::ReadEpoch | Purpose::WriteEpoch(_) => None,
+            VolumePurpose::Of(purpose) => Some(purpose),
+            VolumePurpose::ReadEpoch | VolumePurpose::WriteEpoch(_) => None,
         });
         open.chain(waiting).collect()
     }
 
     /// Begins something. Nothing comes of it if the volume is not open.
-    pub fn begin(&mut self, purpose: P, path: &str, work: FileOperation, step: &mut Step<'_>) {
+    pub fn begin(&mut self, purpose: P, path: &str, work: FileOperation, step: &mut Turn<'_>) {
         match &mut self.replicas {
             Some(replicas) if replicas.epoch.is_none() => {
                 replicas.waiting.push((purpose, path.to_owned(), work));
             }
             _ if self.places.is_empty() => {}
-            _ => self.send(Purpose::Of(purpose), path, work, step),
+            _ => self.send(VolumePurpose::Of(purpose), path, work, step),
         }
     }
 
-    fn send(&mut self, purpose: Purpose<P>, path: &str, work: FileOperation, step: &mut Step<'_>) {
+    fn send(
+        &mut self,
+        purpose: VolumePurpose<P>,
+        path: &str,
+        work: FileOperation,
+        step: &mut Turn<'_>,
+    ) {
         let is_log = path.eq_ignore_ascii_case(LOG);
         let replica = self.replicas.as_mut().and_then(|replicas| replicas.write(is_log, &work));
         let work = replica.map_or(work, FileOperation::Replace);
         let answer = match work {
-            FileOperation::Read => Found::Content(None),
-            FileOperation::List => Found::Names(BTreeSet::new()),
-            _ => Found::Done,
+            FileOperation::Read => Consensus::Content(None),
+            FileOperation::List => Consensus::Names(BTreeSet::new()),
+            _ => Consensus::Done,
         };
         let places = self.places.clone();
         let (left, need) = (places.len(), places.len() / 2 + 1);
         let number = self.count.wrapping_add(1) & TICKETS_MAX;
-        let operation = Operation { purpose, is_log, left, need, good: 0, full: false, answer };
+        let operation =
+            VolumeOperation { purpose, is_log, left, need, good: 0, full: false, answer };
         self.operations.insert(number, operation);
         for place in places {
             self.count = self.count.wrapping_add(1) & TICKETS_MAX;
@@ -157,7 +164,7 @@ impl<P> Volume<P> {
         &mut self,
         ticket: Ticket,
         result: FileResult,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) -> Vec<(P, FileResult)> {
         let Some(number) = self.tickets.remove(&ticket.number) else { return Vec::new() };
         let is_set = self.replicas.is_some();
@@ -169,9 +176,9 @@ impl<P> Volume<P> {
         let Some(operation) = self.operations.remove(&number) else { return Vec::new() };
         let outcome = if operation.good >= operation.need {
             match operation.answer {
-                Found::Done => FileResult::Done,
-                Found::Content(newest) => FileResult::Content(newest.map(|(.., bytes)| bytes)),
-                Found::Names(names) => FileResult::Names(names.into_iter().collect()),
+                Consensus::Done => FileResult::Done,
+                Consensus::Content(newest) => FileResult::Content(newest.map(|(.., bytes)| bytes)),
+                Consensus::Names(names) => FileResult::Names(names.into_iter().collect()),
             }
         } else if operation.full {
             FileResult::Full
@@ -184,7 +191,7 @@ impl<P> Volume<P> {
             replicas.log.clone_from(bytes);
         }
         match operation.purpose {
-            Purpose::Of(purpose) => vec![(purpose, outcome)],
+            VolumePurpose::Of(purpose) => vec![(purpose, outcome)],
             internal => self.epoch_ended(&internal, outcome, step),
         }
     }
@@ -192,20 +199,20 @@ impl<P> Volume<P> {
     /// The epoch is read, then written one higher; what waited for that begins, or fails.
     fn epoch_ended(
         &mut self,
-        purpose: &Purpose<P>,
+        purpose: &VolumePurpose<P>,
         outcome: FileResult,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) -> Vec<(P, FileResult)> {
         let Some(replicas) = &mut self.replicas else { return Vec::new() };
         match (purpose, outcome) {
-            (Purpose::ReadEpoch, FileResult::Content(bytes)) => {
+            (VolumePurpose::ReadEpoch, FileResult::Content(bytes)) => {
                 let known = bytes.and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
                 let epoch = known.unwrap_or(0).saturating_add(1);
                 let work = FileOperation::Replace(epoch.to_le_bytes().to_vec());
-                self.send(Purpose::WriteEpoch(epoch), EPOCH, work, step);
+                self.send(VolumePurpose::WriteEpoch(epoch), EPOCH, work, step);
                 Vec::new()
             }
-            (Purpose::WriteEpoch(epoch), FileResult::Done) => {
+            (VolumePurpose::WriteEpoch(epoch), FileResult::Done) => {
                 replicas.epoch = Some(*epoch);
                 for (purpose, path, work) in std::mem::take(&mut replicas.waiting) {
                     self.begin(purpose, &path, work, step);
@@ -244,14 +251,14 @@ impl<P> Replicas<P> {
     }
 }
 
-impl<P> Operation<P> {
+impl<P> VolumeOperation<P> {
     /// One place has answered.
     fn answered(&mut self, result: FileResult, is_replica: bool) {
         self.left -= 1;
         let is_good = match (&mut self.answer, result) {
-            (Found::Done, FileResult::Done) => true,
-            (Found::Content(_), FileResult::Content(None)) => true,
-            (Found::Content(newest), FileResult::Content(Some(bytes))) => {
+            (Consensus::Done, FileResult::Done) => true,
+            (Consensus::Content(_), FileResult::Content(None)) => true,
+            (Consensus::Content(newest), FileResult::Content(Some(bytes))) => {
                 let read = match is_replica {
                     true => read_replica(&bytes),
                     false => Some((0, 0, bytes)),
@@ -265,7 +272,7 @@ impl<P> Operation<P> {
                 }
                 is_readable
             }
-            (Found::Names(all), FileResult::Names(names)) => {
+            (Consensus::Names(all), FileResult::Names(names)) => {
                 all.extend(names);
                 true
             }

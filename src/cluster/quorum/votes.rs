@@ -10,8 +10,10 @@
 
 use super::volume::TICKETS_MAX;
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Step};
-use crate::cluster::{FileOperation, FileResult, HaltReason, NodeId, NodeSet, Part, Place, Ticket};
+use crate::cluster::step::{Notice, Turn};
+use crate::cluster::{
+    FileOperation, FilePlace, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket,
+};
 use std::collections::BTreeMap;
 
 /// The file that is opened.
@@ -48,7 +50,7 @@ enum VotePhase {
 
 impl Votes {
     /// This node wants to form: ends in `Arbitrated`.
-    pub fn begin(&mut self, voters: NodeSet, step: &mut Step<'_>) {
+    pub fn begin(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
         let (now, profile) = (step.now.time, &step.config.profile);
         self.phase = VotePhase::Voting {
             earliest: now + profile.arbitration_min,
@@ -59,14 +61,14 @@ impl Votes {
     }
 
     /// This node coordinates a running cluster.
-    pub fn hold(&mut self, voters: NodeSet, step: &mut Step<'_>) {
+    pub fn hold(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
         self.voters = voters;
         self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         self.ask(step);
     }
 
     /// Another node does.
-    pub fn release(&mut self, step: &mut Step<'_>) {
+    pub fn release(&mut self, step: &mut Turn<'_>) {
         if self.phase != VotePhase::Idle {
             self.phase = VotePhase::Idle;
             for node in self.yes.iter() {
@@ -76,7 +78,7 @@ impl Votes {
         }
     }
 
-    fn ask(&mut self, step: &mut Step<'_>) {
+    fn ask(&mut self, step: &mut Turn<'_>) {
         (self.yes, self.reached) = (NodeSet::EMPTY, NodeSet::EMPTY);
         self.asked.clear();
         for node in self.voters.iter() {
@@ -85,11 +87,11 @@ impl Votes {
         }
     }
 
-    fn request(&mut self, node: NodeId, operation: FileOperation, step: &mut Step<'_>) -> u32 {
+    fn request(&mut self, node: NodeId, operation: FileOperation, step: &mut Turn<'_>) -> u32 {
         self.count = (self.count + 1) & TICKETS_MAX;
         let number = self.count | !TICKETS_MAX;
         let ticket = Ticket { part: Part::Quorum, number };
-        step.file(ticket, Place::Replica(node), FILE.into(), operation);
+        step.file(ticket, FilePlace::Replica(node), FILE.into(), operation);
         number
     }
 
@@ -98,7 +100,7 @@ impl Votes {
     }
 
     /// A folder could not be reached: what was open there may be open no more.
-    pub fn doubt(&mut self, step: &Step<'_>) {
+    pub fn doubt(&mut self, step: &Turn<'_>) {
         if let VotePhase::Holding { next } = &mut self.phase {
             *next = (*next).min(step.now.time + SHORT_ROUND);
         }
@@ -106,7 +108,7 @@ impl Votes {
 
     /// A majority of folders could not be reached for a file. Another node can have the quorum as soon as the
     /// shortest arbitration is over, which is too early to ask first.
-    pub fn failed(&self, members: NodeSet, step: &mut Step<'_>) {
+    pub fn failed(&self, members: NodeSet, step: &mut Turn<'_>) {
         let is_holding = matches!(self.phase, VotePhase::Holding { .. });
         if is_holding && members.and(self.voters).len() < self.majority() {
             step.notice(Notice::Halt(HaltReason::LostQuorum));
@@ -119,7 +121,7 @@ impl Votes {
         ticket: Ticket,
         result: FileResult,
         members: NodeSet,
-        step: &mut Step<'_>,
+        step: &mut Turn<'_>,
     ) {
         let Some(node) = self.asked.remove(&ticket.number) else { return };
         if matches!(result, FileResult::Done | FileResult::Locked) {
@@ -147,7 +149,7 @@ impl Votes {
         }
     }
 
-    fn decide(&mut self, won: bool, step: &mut Step<'_>) {
+    fn decide(&mut self, won: bool, step: &mut Turn<'_>) {
         if won {
             self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         } else {
@@ -157,7 +159,7 @@ impl Votes {
     }
 
     /// Acts on what is due.
-    pub fn on_deadline(&mut self, step: &mut Step<'_>) {
+    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         match self.phase {
             VotePhase::Voting { earliest, .. }

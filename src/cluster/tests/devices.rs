@@ -84,23 +84,23 @@ impl Storage {
     pub fn operate(
         &mut self,
         node: usize,
-        place: Place,
+        place: FilePlace,
         path: &str,
         operation: &FileOperation,
     ) -> FileResult {
         match place {
-            Place::Disk(disk) => {
+            FilePlace::Disk(disk) => {
                 // A reset leaves nobody's reservation: writes still reach the disk.
                 let fenced = self.reserved.get(&disk.0).is_some_and(|holder| *holder != node)
                     || self.mounted.get(&disk.0) != Some(&node)
                     || self.broken;
                 if fenced { FileResult::Failed } else { self.file("", path, operation) }
             }
-            Place::Replica(NodeId(there)) => match usize::from(there) - 1 {
+            FilePlace::Replica(NodeId(there)) => match usize::from(there) - 1 {
                 there if there != node && self.unreachable.contains(&there) => FileResult::Failed,
                 there => self.replica(node, there, path, operation),
             },
-            Place::Own => self.file(&format!("{node}:"), path, operation),
+            FilePlace::Own => self.file(&format!("{node}:"), path, operation),
         }
     }
 

@@ -4,7 +4,7 @@
 //! the parts around it are played, since each wants them late, lying or dead in its own way.
 
 use crate::base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
@@ -62,11 +62,11 @@ impl<A: Around> Lab<A> {
     pub fn turn(
         &mut self,
         me: NodeId,
-        act: impl FnOnce(&mut A, &mut Step<'_>),
+        act: impl FnOnce(&mut A, &mut Turn<'_>),
     ) -> (Outbox<ClusterOutput>, VecDeque<Notice>) {
         let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
         let now = Now { time: self.now, wall: WallTime(self.now.0) };
-        let mut step = Step { now, config: &self.config, me, out: &mut out, notices: &mut notices };
+        let mut step = Turn { now, config: &self.config, me, out: &mut out, notices: &mut notices };
         act(&mut self.around, &mut step);
         if self.verbose {
             println!("{} {me:?}    -> {:?} {notices:?}", self.now, out.items);

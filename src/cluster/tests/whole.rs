@@ -26,7 +26,7 @@ pub enum Later {
     },
     File {
         ticket: Ticket,
-        place: Place,
+        place: FilePlace,
         path: String,
         operation: FileOperation,
     },
@@ -223,7 +223,7 @@ impl WholeLab {
                 }
             }
             Later::Start => {
-                let read = self.storage.operate(host, Place::Own, CLUSDB, &FileOperation::Read);
+                let read = self.storage.operate(host, FilePlace::Own, CLUSDB, &FileOperation::Read);
                 let FileResult::Content(hive) = read else { panic!("{read:?}") };
                 let switches = StartSwitches::default();
                 self.input(host, ClusterInput::Start { hive: hive.as_deref(), switches });

@@ -4,8 +4,8 @@ use super::service::{ClusterHost, Due, OWN_REQUEST};
 use crate::base::{Machine, Outbox};
 use crate::cluster::world::news::{ClusterNews, entry};
 use crate::cluster::{
-    ClusterEvent, ClusterInput, ClusterOutput, Observation, PORT, Part, ResourceCall, ResourceId,
-    ResourceState,
+    ClusterEvent, ClusterInput, ClusterOutput, PORT, Part, ResourceCall, ResourceId, ResourceState,
+    Sighting,
 };
 use crate::net::PacketHeader;
 use crate::sim::{Desk, LogEntry, What};
@@ -74,30 +74,30 @@ impl ClusterHost {
         }
     }
 
-    fn observed(&mut self, observation: Observation, desk: &mut Desk<'_>) {
+    fn observed(&mut self, observation: Sighting, desk: &mut Desk<'_>) {
         let me = self.node;
         match observation {
-            Observation::GroupTaken(group) => {
+            Sighting::GroupTaken(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = true;
                     self.site(desk).owners[usize::from(group.0)] = Some(me);
                 }
             }
-            Observation::GroupGiven(group) => {
+            Sighting::GroupGiven(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = false;
                     let owner = &mut self.site(desk).owners[usize::from(group.0)];
                     *owner = owner.filter(|owner| *owner != me);
                 }
             }
-            Observation::Resource { resource, state } => {
+            Sighting::Resource { resource, state } => {
                 let place = usize::from(resource.0);
                 if place >= self.states.len() {
                     self.states.resize(place + 1, ResourceState::Offline);
                 }
                 self.states[place] = state;
             }
-            Observation::Applied { digest, .. } => desk.fold(digest),
+            Sighting::Applied { digest, .. } => desk.fold(digest),
             _ => {}
         }
         desk.tell_news(ClusterNews::Observed(observation));

@@ -10,7 +10,7 @@ use crate::cluster::world::news::ClusterNews;
 use crate::cluster::{GroupId, NodeId, ResourceId, ResourceState};
 use crate::measure::figures::so_many;
 use crate::registry::{Caller, EVERYONE, KeyPath};
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::parameters::Worded;
@@ -190,7 +190,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
 ];
 
 /// Documented faults that a scenario expects to break rules of a cluster.
-pub struct Expected(pub ClusterRef, pub Vec<String>);
+pub struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
 const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";
@@ -319,7 +319,7 @@ fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
 }
 
 /// The number of the article that documents a fault.
-fn documented(build: &mut Build<'_>, node: &Node) -> Option<String> {
+fn documented(build: &mut Build<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
         let message = format!("`{text}` is no documented fault");
@@ -344,7 +344,7 @@ fn state_word(state: ResourceState) -> &'static str {
     }
 }
 
-fn group_is_online(build: &mut Build<'_>, node: &Node) -> Option<Condition> {
+fn group_is_online(build: &mut Build<'_>, node: &Item) -> Option<Condition> {
     let (cluster, groups) = build.all_named("group", node.or_key("group")?, Build::group_named)?;
     let on = node.keys().optional("on", |node| build.member(cluster, node))?;
     let words = build.words();
@@ -522,7 +522,7 @@ fn breach(
     by: Vec<String>,
     wanted: bool,
 ) -> Condition {
-    let (fact, is_final) = (Expected(of, by.clone()), move |holds| holds == wanted);
+    let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
     let none = if wanted { "nothing of the kind" } else { "nothing broken" };
     let condition = stretch(build, of, says, is_final, move |seen, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);

@@ -12,7 +12,7 @@ use crate::cluster::{
 };
 use crate::registry::Value as Data;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Span, Table, Value};
+use crate::scenario::document::{Span, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, data, key, must, spec};
 use crate::scenario::{Build, Step, Word, amounts, data_of, value_name, word};
@@ -148,10 +148,10 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         build.out.add(mistake.among(&property, "properties", &known));
     }
     let data = match table.get("value").map(|n| &n.value) {
-        Some(Value::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
-        Some(Value::Switch(on)) => Some(DbData::Number(u32::from(*on))),
-        Some(Value::Text(text)) => Some(DbData::Text(text.clone())),
-        Some(Value::List(items)) => {
+        Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
+        Some(Toml::Switch(on)) => Some(DbData::Number(u32::from(*on))),
+        Some(Toml::Text(text)) => Some(DbData::Text(text.clone())),
+        Some(Toml::List(items)) => {
             let texts = items.iter().map(|n| n.text().map(str::to_string));
             texts.collect::<Option<Vec<String>>>().map(DbData::Texts)
         }

@@ -8,11 +8,11 @@ use crate::cluster::{
     ResourceId, ResourceKind, RestartAction, StartSwitches,
 };
 use crate::scenario::amounts::{drawn, plural, size, time};
-use crate::scenario::{Row, Words, changes};
+use crate::scenario::{Cells, Words, changes};
 use crate::wins::world::explain::server_lines;
 
 /// The row of a cluster.
-pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Row {
+pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
     let config = &cluster.config;
     let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
     let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
@@ -36,7 +36,7 @@ pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Row {
 }
 
 /// The row of a group.
-pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Row {
+pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
     let group = &cluster.config.groups[place];
     let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
     let mut policy = Vec::new();

@@ -5,7 +5,7 @@ use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterWorld};
 use crate::base::{ActorId, Odds};
 use crate::net::{Impairment, RuleEffect, RuleScope};
-use crate::scenario::document::Node;
+use crate::scenario::document::Item;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
@@ -151,7 +151,7 @@ static SLOWER: Spec = spec(
 /// What a fault holds of a host whose adapter it cuts.
 const ADAPTER: &str = "adapter";
 
-fn cut_network(build: &mut Build<'_>, node: &Node) -> Option<Fault> {
+fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
     let (cluster, network) = build.network_named(node.or_key("network")?)?;
     let nodes = match node.keys().get("nodes") {
         Some(node) => {
@@ -214,7 +214,7 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Sta
 /// disk at its begin, and at its end.
 fn disks(
     build: &mut Build<'_>,
-    node: &Node,
+    node: &Item,
     (what, says): (&'static str, &str),
     fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {

@@ -4,7 +4,7 @@
 use super::ClusterNews;
 use super::plan::ClusterPlan;
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::{GroupId, NodeId, NodeSet, Observation, ResourceState};
+use crate::cluster::{GroupId, NodeId, NodeSet, ResourceState, Sighting};
 use crate::measure::definition::{measures, slug};
 use crate::measure::distribution::Distribution;
 use crate::measure::{Counts, Heading, Readings, Watcher};
@@ -273,37 +273,37 @@ impl MeasuredCluster {
         }
     }
 
-    fn observed(&mut self, at: SimTime, node: NodeId, seen: Observation) {
+    fn observed(&mut self, at: SimTime, node: NodeId, seen: Sighting) {
         let counted = match seen {
-            Observation::Members(members) => {
+            Sighting::Members(members) => {
                 self.members.insert(node, members);
                 return;
             }
-            Observation::Formed => {
+            Sighting::Formed => {
                 self.silent_since = None;
                 &FORMED
             }
-            Observation::RegroupBegan => {
+            Sighting::RegroupBegan => {
                 self.detect.record_since(self.silent_since.take(), at);
                 &REGROUPS
             }
-            Observation::ArbitrationBegan { challenge } => {
+            Sighting::ArbitrationBegan { challenge } => {
                 self.arbitrating.insert(node, at);
                 if challenge { &CHALLENGES } else { return }
             }
-            Observation::ArbitrationEnded { won } => {
+            Sighting::ArbitrationEnded { won } => {
                 self.arbitrate.record_since(self.arbitrating.remove(&node).filter(|_| won), at);
                 if won { &ARBITRATIONS_WON } else { &ARBITRATIONS_LOST }
             }
-            Observation::CheckpointRestored { digest, .. } => {
+            Sighting::CheckpointRestored { digest, .. } => {
                 self.counts.add(&CHECKPOINT_FAILURES, u64::from(digest.is_none()));
                 &CHECKPOINT_RESTORES
             }
-            Observation::Joined => &JOINED,
-            Observation::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
-            Observation::ReplayBegan { .. } => &LOG_REPLAYS,
-            Observation::Replayed { .. } => &REPLAYED_CHANGES,
-            Observation::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
+            Sighting::Joined => &JOINED,
+            Sighting::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
+            Sighting::ReplayBegan { .. } => &LOG_REPLAYS,
+            Sighting::Replayed { .. } => &REPLAYED_CHANGES,
+            Sighting::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
             _ => return,
         };
         self.counts.add(counted, 1);

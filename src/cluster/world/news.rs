@@ -1,7 +1,7 @@
 //! What the cluster service of a simulated host tells those who watch.
 
 use crate::base::hash_bytes;
-use crate::cluster::{ClusterEvent, HaltReason, Observation, ResourceId};
+use crate::cluster::{ClusterEvent, HaltReason, ResourceId, Sighting};
 use crate::registry::KeyPath;
 use crate::sim::{LogEntry, News};
 
@@ -27,7 +27,7 @@ pub enum ClusterNews {
     /// The cluster service has ended: by itself for this reason, or because it was told or killed.
     Down(Option<HaltReason>),
     /// The cluster service tells something.
-    Observed(Observation),
+    Observed(Sighting),
     /// The cluster service has answered a request.
     Answer {
         /// The request's number.

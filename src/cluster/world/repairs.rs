@@ -8,7 +8,7 @@ use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
 use crate::cluster::{ClusterNode, DiskId, ResourceId};
 use crate::registry::KeyPath;
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Entry, Node};
+use crate::scenario::document::{Entry, Item};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::{
@@ -204,7 +204,7 @@ fn runs_not(host: HostRef, world: &World) -> Option<&'static str> {
 }
 
 /// Nodes of a step, all of one cluster.
-fn nodes_of(build: &mut Build<'_>, node: &Node) -> Option<(ClusterRef, HostTarget)> {
+fn nodes_of(build: &mut Build<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
     let target = build.step_hosts(node)?;
     let cluster = build.one_cluster(&target, node.span)?;
     Some((cluster, target))
@@ -226,7 +226,7 @@ fn at_services(
     })
 }
 
-fn start_service(build: &mut Build<'_>, node: &Node) -> Option<Step> {
+fn start_service(build: &mut Build<'_>, node: &Item) -> Option<Step> {
     let (cluster, nodes) = nodes_of(build, node.or_key("on")?)?;
     let switches = build.start_switches(&build.plan.cluster(cluster).clone(), node.keys());
     let with = start_switches(&switches);

@@ -15,8 +15,8 @@ use crate::cluster::{
 };
 use crate::net::InterfaceId;
 use crate::registry::{KeyPath, WatchId, is_name};
-use crate::sim::cpu::Work;
-use crate::sim::{Death, Desk, Heard, Life, NameIs, Notice, Service, What};
+use crate::sim::cpu::CpuWork;
+use crate::sim::{Death, Desk, Heard, HostNotice, Life, NameIs, Service, What};
 use crate::wire::NetbiosName;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
@@ -336,7 +336,7 @@ impl Service for ClusterHost {
         port == PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
         let (from, to) = (*heard.from.ip(), *heard.to.ip());
         let is_there = |card: &Card| card.is_some_and(|(_, own)| own == to);
         if let Some(network) = self.cards_of(self.node).iter().position(is_there) {
@@ -413,12 +413,14 @@ impl Service for ClusterHost {
         self.drain(desk);
     }
 
-    fn notice(&mut self, notice: &Notice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
         match notice {
-            Notice::NameIs { number, name, state } => self.name_is(*number, *name, *state, desk),
-            Notice::Runs(name) => self.program_is(name, true, desk),
-            Notice::Fell(name) => self.program_is(name, false, desk),
-            Notice::Write { key, name, data } => {
+            HostNotice::NameIs { number, name, state } => {
+                self.name_is(*number, *name, *state, desk)
+            }
+            HostNotice::Runs(name) => self.program_is(name, true, desk),
+            HostNotice::Fell(name) => self.program_is(name, false, desk),
+            HostNotice::Write { key, name, data } => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
                 if is_name(hive, CLUSTER_KEY) {
                     let (key, name, data) = (key.into(), name.clone(), data.into());

@@ -10,7 +10,7 @@ use crate::cluster::{
 };
 use crate::registry::KeyPath;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, REGISTRY_KEY, Spec, key, must, spec};
 use crate::scenario::{Build, Gone, Stage, Step, Word, amounts, table_word, values, word};
@@ -203,13 +203,13 @@ pub(super) const THROUGH: Key =
     key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
 
 /// A cluster as the node sees it that is asked for something.
-pub(super) struct Seen<'a> {
+pub(super) struct AskedCluster<'a> {
     service: &'a ClusterNode,
     site: &'a ClusterSite,
     world: &'a World,
 }
 
-impl Seen<'_> {
+impl AskedCluster<'_> {
     fn state(&self, resource: ResourceId) -> Option<ResourceState> {
         state_of(resource, self.site, self.world)
     }
@@ -227,7 +227,7 @@ pub(super) fn ask(
     through: Option<NodeId>,
     what: String,
     control: Control,
-    idle: impl Fn(&Seen<'_>) -> Option<String> + Send + Sync + 'static,
+    idle: impl Fn(&AskedCluster<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Step {
     let node =
         through.map(|node| build.words().node(build.plan.cluster(cluster), node).to_string());
@@ -240,7 +240,8 @@ pub(super) fn ask(
         };
         let service = host.and_then(|host| service(host, stage.world));
         let service = service.filter(|service| service.is_member());
-        let why = service.and_then(|service| idle(&Seen { service, site, world: stage.world }));
+        let why =
+            service.and_then(|service| idle(&AskedCluster { service, site, world: stage.world }));
         if let Some(why) = why {
             stage.remark(format!("nothing comes of it: {why}"));
         }
@@ -260,10 +261,10 @@ pub(super) fn request(host: Option<HostId>, control: &Control, stage: &mut Stage
 /// Asks for something about a node.
 fn ask_node(
     build: &mut Build<'_>,
-    node: &Node,
+    node: &Item,
     is: &str,
     control: fn(NodeId) -> Control,
-    idle: fn(NodeId, &Seen<'_>) -> Option<&'static str>,
+    idle: fn(NodeId, &AskedCluster<'_>) -> Option<&'static str>,
 ) -> Option<Step> {
     let (cluster, id) = build.node_named(node)?;
     let name = node.text()?.to_string();
@@ -347,7 +348,7 @@ impl Build<'_> {
         &mut self,
         cluster: ClusterRef,
         resource: ResourceId,
-        node: Option<&Node>,
+        node: Option<&Item>,
     ) -> Option<Option<String>> {
         let Some(node) = node else { return Some(None) };
         let path = self.registry_key(node)?;

@@ -4,12 +4,13 @@
 use super::service::{ClusterHost, Due};
 use crate::base::{SimDuration, SimTime, hash_bytes};
 use crate::cluster::{
-    ClusterInput, DiskId, FileOperation, FileResult, NodeId, Place, ScsiCommand, ScsiResult, Ticket,
+    ClusterInput, DiskId, FileOperation, FilePlace, FileResult, NodeId, ScsiCommand, ScsiResult,
+    Ticket,
 };
 use crate::sim::Desk;
 use crate::sim::disk::Disk;
 use crate::sim::shared::{
-    Answer as BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
+    BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
     SharedBus, Signature,
 };
 use redb::StorageBackend;
@@ -101,7 +102,7 @@ impl ClusterHost {
     pub(super) fn file(
         &mut self,
         ticket: Ticket,
-        place: Place,
+        place: FilePlace,
         path: &str,
         operation: FileOperation,
 
@@ -109,14 +110,14 @@ impl ClusterHost {
     ) {
         let now = desk.time();
         let (result, at) = match place {
-            Place::Own => {
+            FilePlace::Own => {
                 let Some(system) = desk.system() else { return };
                 let done = on_own_disk(system.disk(), path, operation, now);
                 system.disk().settle(now);
                 done
             }
-            Place::Replica(owner) => self.on_replica(owner, path, operation, desk),
-            Place::Disk(disk) => {
+            FilePlace::Replica(owner) => self.on_replica(owner, path, operation, desk),
+            FilePlace::Disk(disk) => {
                 let disk = self.signature(disk);
                 let done = desk
                     .on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));

@@ -3,7 +3,7 @@
 use crate::cluster::{
     BadLog, ClusterProfile, NetworkRole, Planted, ResourceState, RestartAction, Survival,
 };
-use crate::scenario::document::Node;
+use crate::scenario::document::Item;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::parameters::{Parameters, Setting, Written, parameters, words};
 
@@ -33,7 +33,7 @@ const PLANTED: [&str; 5] = [
 
 impl Setting for Planted {
     const WRITTEN: Written = Written::Only(List(&Word(&PLANTED)));
-    fn read(node: &Node) -> Option<Planted> {
+    fn read(node: &Item) -> Option<Planted> {
         let on = PLANTED.map(|word| node.items().iter().any(|item| item.text() == Some(word)));
         Some(Planted {
             late_rearm: on[0],

@@ -1,7 +1,7 @@
 //! What a server gave a client, and what many clients share of it.
 
 use crate::base::{Now, SimDuration, WallTime};
-use crate::dhcp::message::Message;
+use crate::dhcp::message::DhcpMessage;
 use crate::wire::ScopeId;
 use crate::wire::name_service::NodeType;
 use dhcproto::v4::OptionCode;
@@ -79,7 +79,7 @@ impl Lease {
     pub const FOR_EVER: u32 = u32::MAX;
 
     /// What a DHCPACK gives; `None` if it lacks the server, the address or any time.
-    pub(super) fn read(ack: &Message, now: Now) -> Option<Lease> {
+    pub(super) fn read(ack: &DhcpMessage, now: Now) -> Option<Lease> {
         let options = &ack.options;
         let lasts = options.number(OptionCode::AddressLeaseTime).filter(|&lasts| lasts > 0)?;
         // RFC 2131 4.4.5: half of the time and seven eighths, unless the server says otherwise and makes

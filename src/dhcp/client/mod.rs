@@ -12,10 +12,10 @@ pub use io::{ClientInput, ClientOutput, Lost, Obtained};
 pub use lease::{Lease, LeaseOptions, SharedOptions};
 pub use profile::ClientProfile;
 
-use super::message::{HardwareAddress, Message};
+use super::message::{DhcpMessage, HardwareAddress};
 use crate::base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Stream, Streams};
 use dhcproto::v4::MessageType;
-use phases::Phase;
+use phases::LeasePhase;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -43,7 +43,7 @@ pub struct DhcpClient {
     xid: u32,
     adapter: [u8; 6],
     host_name: HostName,
-    phase: Phase,
+    phase: LeasePhase,
     /// Repetitions in this phase.
     tries: u8,
     /// Addresses that were in use, one after the other.
@@ -82,7 +82,7 @@ impl DhcpClient {
             xid: 0,
             adapter,
             host_name: HostName { length: length as u8, bytes },
-            phase: Phase::Off,
+            phase: LeasePhase::Off,
             tries: 0,
             declines: 0,
         }
@@ -95,7 +95,7 @@ impl DhcpClient {
 
     /// The address in use: of a lease, or of 169.254/16.
     pub fn address(&self) -> Option<Ipv4Addr> {
-        let private = self.private.filter(|_| self.phase != Phase::CheckingPrivate);
+        let private = self.private.filter(|_| self.phase != LeasePhase::CheckingPrivate);
         self.lease().map(|lease| lease.address).or(private)
     }
 
@@ -122,17 +122,17 @@ impl DhcpClient {
         if !self.wants(bytes) {
             return;
         }
-        let Ok(answer) = Message::decode(bytes) else { return };
+        let Ok(answer) = DhcpMessage::decode(bytes) else { return };
         let ours = HardwareAddress::ethernet(self.adapter);
         if answer.is_request || answer.hardware != ours {
             return;
         }
         match (self.phase, answer.kind) {
-            (Phase::Selecting, MessageType::Offer) => self.offered(&answer, now, out),
-            (Phase::Selecting, _) => {}
+            (LeasePhase::Selecting, MessageType::Offer) => self.offered(&answer, now, out),
+            (LeasePhase::Selecting, _) => {}
             (_, MessageType::Ack) => self.granted(&answer, now, out),
             // A server that was not chosen has nothing to refuse.
-            (Phase::Requesting, MessageType::Nak) if answer.server() != Some(self.server) => {}
+            (LeasePhase::Requesting, MessageType::Nak) if answer.server() != Some(self.server) => {}
             (_, MessageType::Nak) => self.refused(now, out),
             _ => {}
         }
@@ -150,24 +150,26 @@ impl Machine for DhcpClient {
                 if self.profile.releases_at_shutdown {
                     self.release(now, out);
                 }
-                self.rest(Phase::Off);
+                self.rest(LeasePhase::Off);
             }
             ClientInput::Datagram { bytes } => self.datagram(bytes, now, out),
             ClientInput::AddressInUse { address } => self.in_use(address, now, out),
-            ClientInput::RouterAnswered if self.phase == Phase::AskingRouter => {
+            ClientInput::RouterAnswered if self.phase == LeasePhase::AskingRouter => {
                 self.check_address(now, out);
             }
             ClientInput::RouterAnswered => {}
-            ClientInput::LinkUp if self.profile.senses_link && self.phase != Phase::Off => {
+            ClientInput::LinkUp if self.profile.senses_link && self.phase != LeasePhase::Off => {
                 let lease = self.lease.take();
                 self.start(lease, now, out);
             }
             ClientInput::LinkUp => {}
-            ClientInput::Renew if self.phase.has_address() => self.ask(Phase::Renewing, now, out),
+            ClientInput::Renew if self.phase.has_address() => {
+                self.ask(LeasePhase::Renewing, now, out)
+            }
             ClientInput::Renew => self.discover(now, out),
             ClientInput::Release => {
                 self.release(now, out);
-                self.rest(Phase::Off);
+                self.rest(LeasePhase::Off);
             }
         }
     }

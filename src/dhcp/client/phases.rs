@@ -18,12 +18,12 @@ use super::io::{ClientOutput, Lost, Obtained};
 use super::lease::{Lease, LeaseOptions};
 use super::{DhcpClient, after};
 use crate::base::{Now, Outbox, SimDuration, SimTime};
-use crate::dhcp::message::{HardwareAddress, Message};
+use crate::dhcp::message::{DhcpMessage, HardwareAddress};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-type Out = Outbox<ClientOutput>;
+type ClientOut = Outbox<ClientOutput>;
 
 /// Options of a client are never cut: they are few.
 const OPTIONS_MAX: usize = 308;
@@ -36,7 +36,7 @@ const CONFLICTS_MAX: u8 = 10;
 const WAIT_MIN: SimDuration = SimDuration::from_secs(1);
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Phase {
+pub(super) enum LeasePhase {
     Off,
     Selecting,
     Requesting,
@@ -51,60 +51,60 @@ pub(super) enum Phase {
     Pausing,
 }
 
-impl Phase {
+impl LeasePhase {
     pub(super) fn has_address(self) -> bool {
-        use Phase::{Bound, Rebinding, Renewing, Unconfirmed};
+        use LeasePhase::{Bound, Rebinding, Renewing, Unconfirmed};
         matches!(self, Bound | Unconfirmed | Renewing | Rebinding)
     }
 
     pub(super) fn waits_for_answer(self) -> bool {
-        use Phase::{Rebinding, Rebooting, Renewing, Requesting, Selecting, Unconfirmed};
+        use LeasePhase::{Rebinding, Rebooting, Renewing, Requesting, Selecting, Unconfirmed};
         matches!(self, Selecting | Requesting | Rebooting | Unconfirmed | Renewing | Rebinding)
     }
 }
 
 impl DhcpClient {
-    pub(super) fn start(&mut self, remembered: Option<Lease>, now: Now, out: &mut Out) {
+    pub(super) fn start(&mut self, remembered: Option<Lease>, now: Now, out: &mut ClientOut) {
         self.wished = remembered.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |lease| lease.address);
         self.lease = remembered.filter(|lease| !lease.left(lease.lasts, now).is_zero());
         (self.private, self.declines) = (None, 0);
         if self.lease.is_some() {
-            self.ask(Phase::Rebooting, now, out)
+            self.ask(LeasePhase::Rebooting, now, out)
         } else {
             self.discover(now, out)
         }
     }
 
     /// Nothing happens until somebody wants it.
-    pub(super) fn rest(&mut self, phase: Phase) {
+    pub(super) fn rest(&mut self, phase: LeasePhase) {
         (self.phase, self.deadline) = (phase, SimTime::MAX);
     }
 
-    pub(super) fn discover(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn discover(&mut self, now: Now, out: &mut ClientOut) {
         self.lease = None;
         self.began = now.time;
-        self.ask(Phase::Selecting, now, out);
+        self.ask(LeasePhase::Selecting, now, out);
     }
 
     /// Enters a phase that begins with a message.
-    pub(super) fn ask(&mut self, phase: Phase, now: Now, out: &mut Out) {
+    pub(super) fn ask(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
         (self.phase, self.tries) = (phase, 0);
         // A request for an offer goes on with the number of the offer (RFC 2131 4.4.1).
-        if phase != Phase::Requesting {
+        if phase != LeasePhase::Requesting {
             self.xid = self.draw(|stream| stream.next_u64() as u32);
         }
         // Rebinding goes on with what renewing began.
-        if matches!(phase, Phase::Rebooting | Phase::Renewing) {
+        if matches!(phase, LeasePhase::Rebooting | LeasePhase::Renewing) {
             self.began = now.time;
         }
         self.repeat(now, out);
     }
 
     /// Sends the phase's message and waits for an answer.
-    fn repeat(&mut self, now: Now, out: &mut Out) {
+    fn repeat(&mut self, now: Now, out: &mut ClientOut) {
         let (kind, to) = match self.phase {
-            Phase::Selecting => (MessageType::Discover, Ipv4Addr::BROADCAST),
-            Phase::Renewing => {
+            LeasePhase::Selecting => (MessageType::Discover, Ipv4Addr::BROADCAST),
+            LeasePhase::Renewing => {
                 let server = self.lease.as_ref().map_or(Ipv4Addr::BROADCAST, |lease| lease.server);
                 (MessageType::Request, server)
             }
@@ -115,7 +115,7 @@ impl DhcpClient {
         if message.client.is_unspecified() && !self.wished.is_unspecified() {
             options.set_address(OptionCode::RequestedIpAddress, self.wished);
         }
-        if self.phase == Phase::Requesting {
+        if self.phase == LeasePhase::Requesting {
             options.set_address(OptionCode::ServerIdentifier, self.server);
         }
         options.set(OptionCode::Hostname, &self.host_name.bytes[..self.host_name.length.into()]);
@@ -131,9 +131,9 @@ impl DhcpClient {
     }
 
     /// A message with what all have in common.
-    fn message(&self, kind: MessageType, now: Now) -> Message {
+    fn message(&self, kind: MessageType, now: Now) -> DhcpMessage {
         let hardware = HardwareAddress::ethernet(self.adapter);
-        let mut message = Message::request(kind, self.xid, hardware);
+        let mut message = DhcpMessage::request(kind, self.xid, hardware);
         message.secs = now.time.since(self.began).secs().try_into().unwrap_or(u16::MAX);
         if let Some(lease) = self.lease() {
             message.client = lease.address;
@@ -145,7 +145,7 @@ impl DhcpClient {
         message
     }
 
-    fn send(&self, message: &Message, to: Ipv4Addr, out: &mut Out) {
+    fn send(&self, message: &DhcpMessage, to: Ipv4Addr, out: &mut ClientOut) {
         let bytes = out.write(|bytes| {
             message.encode(OPTIONS_MAX, bytes);
         });
@@ -155,11 +155,11 @@ impl DhcpClient {
     /// How long the phase waits for an answer.
     fn wait(&mut self, now: Now) -> SimDuration {
         let end = match (&self.lease, self.phase) {
-            (Some(lease), Phase::Unconfirmed) => {
+            (Some(lease), LeasePhase::Unconfirmed) => {
                 return self.profile.pause.min(lease.left(lease.renews, now)).max(WAIT_MIN);
             }
-            (Some(lease), Phase::Renewing) => lease.left(lease.rebinds, now),
-            (Some(lease), Phase::Rebinding) => lease.left(lease.lasts, now),
+            (Some(lease), LeasePhase::Renewing) => lease.left(lease.rebinds, now),
+            (Some(lease), LeasePhase::Rebinding) => lease.left(lease.lasts, now),
             _ => {
                 let wait = self.profile.waits[usize::from(self.tries)];
                 let jitter = self.profile.jitter;
@@ -172,51 +172,54 @@ impl DhcpClient {
     }
 
     /// The phase's deadline has come.
-    pub(super) fn waited(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn waited(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
-            Phase::Off => self.rest(Phase::Off),
-            Phase::Selecting | Phase::Requesting | Phase::Rebooting => {
+            LeasePhase::Off => self.rest(LeasePhase::Off),
+            LeasePhase::Selecting | LeasePhase::Requesting | LeasePhase::Rebooting => {
                 self.tries += 1;
                 if usize::from(self.tries) >= self.profile.waits.len() {
                     return self.no_answer(now, out);
                 }
-                if self.profile.forgets_tries && self.phase == Phase::Selecting {
+                if self.profile.forgets_tries && self.phase == LeasePhase::Selecting {
                     self.xid = self.draw(|stream| stream.next_u64() as u32);
                 }
                 self.repeat(now, out);
             }
-            Phase::AskingRouter => {
+            LeasePhase::AskingRouter => {
                 self.lose(Lost::Moved, out);
                 self.discover(now, out);
             }
-            Phase::Checking(how) => self.use_lease(how, now, out),
-            Phase::Bound | Phase::Unconfirmed | Phase::Renewing | Phase::Rebinding => {
+            LeasePhase::Checking(how) => self.use_lease(how, now, out),
+            LeasePhase::Bound
+            | LeasePhase::Unconfirmed
+            | LeasePhase::Renewing
+            | LeasePhase::Rebinding => {
                 self.age(now, out);
             }
-            Phase::CheckingPrivate => {
+            LeasePhase::CheckingPrivate => {
                 if let Some(address) = self.private {
                     out.push(ClientOutput::Private { address });
                 }
                 self.pause(self.profile.pause, now);
             }
-            Phase::Pausing => self.discover(now, out),
+            LeasePhase::Pausing => self.discover(now, out),
         }
     }
 
     fn pause(&mut self, pause: SimDuration, now: Now) {
-        (self.phase, self.deadline) = (Phase::Pausing, after(now, pause));
+        (self.phase, self.deadline) = (LeasePhase::Pausing, after(now, pause));
     }
 
     /// All repetitions went unanswered.
-    fn no_answer(&mut self, now: Now, out: &mut Out) {
+    fn no_answer(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
-            Phase::Requesting => self.discover(now, out),
-            Phase::Rebooting => {
+            LeasePhase::Requesting => self.discover(now, out),
+            LeasePhase::Rebooting => {
                 let options = self.lease.as_ref().map(|lease| &lease.options);
                 let router = options.and_then(|options| options.routers.first().copied());
                 match router.filter(|_| self.profile.asks_gateway) {
                     Some(router) => {
-                        self.phase = Phase::AskingRouter;
+                        self.phase = LeasePhase::AskingRouter;
                         self.deadline = after(now, self.profile.probe_wait);
                         out.push(ClientOutput::PingRouter { router });
                     }
@@ -235,22 +238,23 @@ impl DhcpClient {
     }
 
     /// RFC 3927 2.1: any address but those of the first and last 256.
-    fn choose_private(&mut self, now: Now, out: &mut Out) {
+    fn choose_private(&mut self, now: Now, out: &mut ClientOut) {
         let [high, low] = self.draw(|stream| stream.between(0x0100, 0xFEFF) as u16).to_be_bytes();
         let address = Ipv4Addr::new(169, 254, high, low);
         self.private = Some(address);
-        (self.phase, self.deadline) = (Phase::CheckingPrivate, after(now, self.profile.probe_wait));
+        (self.phase, self.deadline) =
+            (LeasePhase::CheckingPrivate, after(now, self.profile.probe_wait));
         out.push(ClientOutput::ProbeAddress { address });
     }
 
     /// The first offer is taken: nobody waits for a better one.
-    pub(super) fn offered(&mut self, offer: &Message, now: Now, out: &mut Out) {
+    pub(super) fn offered(&mut self, offer: &DhcpMessage, now: Now, out: &mut ClientOut) {
         let Some(server) = offer.server().filter(|_| !offer.yours.is_unspecified()) else { return };
         (self.wished, self.server) = (offer.yours, server);
-        self.ask(Phase::Requesting, now, out);
+        self.ask(LeasePhase::Requesting, now, out);
     }
 
-    pub(super) fn granted(&mut self, ack: &Message, now: Now, out: &mut Out) {
+    pub(super) fn granted(&mut self, ack: &DhcpMessage, now: Now, out: &mut ClientOut) {
         let Some(mut lease) = Lease::read(ack, now) else { return };
         if let Some(before) = self.lease().filter(|before| before.address == lease.address) {
             if self.profile.node_type_at_start {
@@ -259,40 +263,41 @@ impl DhcpClient {
             self.lease = Some(lease);
             return self.use_lease(Obtained::Renewed, now, out);
         }
-        let again = self.phase == Phase::Rebooting && self.wished == lease.address;
+        let again = self.phase == LeasePhase::Rebooting && self.wished == lease.address;
         self.lease = Some(lease);
         self.check(if again { Obtained::Renewed } else { Obtained::New }, now, out);
     }
 
     /// The lease of before the start is used without a word from its server.
-    pub(super) fn check_address(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn check_address(&mut self, now: Now, out: &mut ClientOut) {
         self.check(Obtained::Kept, now, out);
     }
 
-    fn check(&mut self, how: Obtained, now: Now, out: &mut Out) {
+    fn check(&mut self, how: Obtained, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         if !self.profile.checks_address {
             return self.use_lease(how, now, out);
         }
         out.push(ClientOutput::ProbeAddress { address: lease.address });
-        (self.phase, self.deadline) = (Phase::Checking(how), after(now, self.profile.probe_wait));
+        (self.phase, self.deadline) =
+            (LeasePhase::Checking(how), after(now, self.profile.probe_wait));
     }
 
-    fn use_lease(&mut self, how: Obtained, now: Now, out: &mut Out) {
+    fn use_lease(&mut self, how: Obtained, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         (self.wished, self.private, self.declines) = (lease.address, None, 0);
         out.push(ClientOutput::Configured { lease: lease.clone(), how });
         // Whom no server answered at the start asks again after a pause (Q238917).
         let (phase, pause) = match how {
-            Obtained::Kept => (Phase::Unconfirmed, self.profile.pause),
-            _ => (Phase::Bound, SimDuration::MAX),
+            Obtained::Kept => (LeasePhase::Unconfirmed, self.profile.pause),
+            _ => (LeasePhase::Bound, SimDuration::MAX),
         };
         let wait = lease.left(lease.renews, now).min(pause).max(WAIT_MIN);
         (self.phase, self.deadline) = (phase, after(now, wait));
     }
 
     /// A lease is reckoned by the host's clock: a step of the clock can end it.
-    fn age(&mut self, now: Now, out: &mut Out) {
+    fn age(&mut self, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         let left = |seconds| lease.left(seconds, now);
         if left(lease.lasts).is_zero() {
@@ -303,33 +308,33 @@ impl DhcpClient {
                 self.pause(self.profile.pause_after_end, now);
             }
         } else if left(lease.rebinds).is_zero() {
-            let again = self.phase == Phase::Rebinding;
-            if again { self.repeat(now, out) } else { self.ask(Phase::Rebinding, now, out) }
+            let again = self.phase == LeasePhase::Rebinding;
+            if again { self.repeat(now, out) } else { self.ask(LeasePhase::Rebinding, now, out) }
         } else if left(lease.renews).is_zero() {
-            let again = self.phase == Phase::Renewing;
-            if again { self.repeat(now, out) } else { self.ask(Phase::Renewing, now, out) }
-        } else if self.phase == Phase::Unconfirmed {
-            self.ask(Phase::Unconfirmed, now, out);
+            let again = self.phase == LeasePhase::Renewing;
+            if again { self.repeat(now, out) } else { self.ask(LeasePhase::Renewing, now, out) }
+        } else if self.phase == LeasePhase::Unconfirmed {
+            self.ask(LeasePhase::Unconfirmed, now, out);
         } else {
             self.deadline = after(now, left(lease.renews));
         }
     }
 
-    pub(super) fn refused(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn refused(&mut self, now: Now, out: &mut ClientOut) {
         self.lose(Lost::Refused, out);
         self.wished = Ipv4Addr::UNSPECIFIED;
         self.discover(now, out);
     }
 
     /// Says that the address is gone, whether it was in use or about to be.
-    fn lose(&mut self, why: Lost, out: &mut Out) {
+    fn lose(&mut self, why: Lost, out: &mut ClientOut) {
         let address = self.lease.take().map_or(self.wished, |lease| lease.address);
         out.push(ClientOutput::Lost { address, why });
     }
 
-    pub(super) fn in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut Out) {
+    pub(super) fn in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut ClientOut) {
         match self.phase {
-            Phase::CheckingPrivate if self.private == Some(address) => {
+            LeasePhase::CheckingPrivate if self.private == Some(address) => {
                 self.tries += 1;
                 if self.tries < CONFLICTS_MAX {
                     return self.choose_private(now, out);
@@ -337,7 +342,9 @@ impl DhcpClient {
                 self.private = None;
                 self.pause(self.profile.pause, now);
             }
-            Phase::Checking(_) if self.lease.as_ref().is_some_and(|l| l.address == address) => {
+            LeasePhase::Checking(_)
+                if self.lease.as_ref().is_some_and(|l| l.address == address) =>
+            {
                 let mut message = self.message(MessageType::Decline, now);
                 let server = self.lease.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |l| l.server);
                 message.options.set_address(OptionCode::RequestedIpAddress, address);
@@ -347,7 +354,7 @@ impl DhcpClient {
                 self.wished = Ipv4Addr::UNSPECIFIED;
                 self.declines = self.declines.saturating_add(1);
                 if self.profile.declines_max.is_some_and(|most| self.declines >= most) {
-                    return self.rest(Phase::Off);
+                    return self.rest(LeasePhase::Off);
                 }
                 self.pause(self.profile.declined_pause, now);
             }
@@ -355,7 +362,7 @@ impl DhcpClient {
         }
     }
 
-    pub(super) fn release(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn release(&mut self, now: Now, out: &mut ClientOut) {
         let Some(server) = self.lease().map(|lease| lease.server) else { return };
         self.xid = self.draw(|stream| stream.next_u64() as u32);
         let mut message = self.message(MessageType::Release, now);

@@ -1,11 +1,11 @@
 //! What the server answers: offers, leases, refusals, and the options in them.
 
-use super::config::Subnet;
+use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
-use super::{Asked, DhcpServer};
+use super::{DhcpServer, InHand};
 use crate::base::{Now, Outbox};
 use crate::dhcp::Destination;
-use crate::dhcp::message::Message;
+use crate::dhcp::message::DhcpMessage;
 use crate::dhcp::options::Options;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
@@ -14,17 +14,17 @@ use std::net::Ipv4Addr;
 const HEADERS: u16 = 28 + 240;
 const DATAGRAM_MIN: u16 = 576;
 
-type Out = Outbox<ServerOutput>;
+pub(super) type ServerOut = Outbox<ServerOutput>;
 
 /// Those of a client without a reservation.
 static NO_OPTIONS: Options = Options::NONE;
 
 impl DhcpServer {
-    pub(super) fn subnet(&self, scope: usize) -> Subnet {
+    pub(super) fn subnet(&self, scope: usize) -> ScopeSubnet {
         self.config.scopes[scope].subnet
     }
 
-    pub(super) fn send(&mut self, interface: Ipv4Addr, reply: &Message, out: &mut Out) {
+    pub(super) fn send(&mut self, interface: Ipv4Addr, reply: &DhcpMessage, out: &mut ServerOut) {
         let mut reply = reply.clone();
         // What the client can take was kept in the answer until now.
         let takes = reply.options.get(OptionCode::MaxMessageSize).and_then(|v| v.try_into().ok());
@@ -39,7 +39,13 @@ impl DhcpServer {
         out.push(ServerOutput::Send { interface, to: Destination::of_reply(&reply), bytes });
     }
 
-    pub(super) fn offer(&mut self, asked: Asked<'_>, address: Ipv4Addr, now: Now, out: &mut Out) {
+    pub(super) fn offer(
+        &mut self,
+        asked: InHand<'_>,
+        address: Ipv4Addr,
+        now: Now,
+        out: &mut ServerOut,
+    ) {
         let until = now.time + self.config.profile.offer_hold;
         self.pools[asked.scope].offer(address, asked.client, until);
         let mut reply = self.with_lease(MessageType::Offer, asked, address);
@@ -50,16 +56,16 @@ impl DhcpServer {
     }
 
     /// The answer to a request that is granted.
-    pub(super) fn ack(&self, asked: Asked<'_>, address: Ipv4Addr) -> Message {
+    pub(super) fn ack(&self, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
         self.with_lease(MessageType::Ack, asked, address)
     }
 
     pub(super) fn refuse(
         &mut self,
-        asked: Asked<'_>,
+        asked: InHand<'_>,
         address: Ipv4Addr,
         why: Refusal,
-        out: &mut Out,
+        out: &mut ServerOut,
     ) {
         let mut reply = asked.request.reply(MessageType::Nak);
         reply.options.set_address(OptionCode::ServerIdentifier, asked.interface);
@@ -72,7 +78,7 @@ impl DhcpServer {
     }
 
     /// RFC 2131 4.3.5: options for a host that has an address of its own; no lease.
-    pub(super) fn inform(&mut self, asked: Asked<'_>, out: &mut Out) {
+    pub(super) fn inform(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         if !self.config.profile.answers_inform || asked.request.client.is_unspecified() {
             return;
         }
@@ -89,7 +95,7 @@ impl DhcpServer {
 
     /// The mask comes first, then the times and the server, as Windows orders them; then what the client
     /// lists.
-    fn with_lease(&self, kind: MessageType, asked: Asked<'_>, address: Ipv4Addr) -> Message {
+    fn with_lease(&self, kind: MessageType, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
         let mut reply = asked.request.reply(kind);
         reply.client = asked.request.client;
         reply.yours = address;
@@ -116,7 +122,7 @@ impl DhcpServer {
     }
 
     /// Options of the reservation, the scope and the server: the nearest wins (Q187742).
-    fn layers(&self, asked: Asked<'_>) -> [&Options; 3] {
+    fn layers(&self, asked: InHand<'_>) -> [&Options; 3] {
         let scope = &self.config.scopes[asked.scope];
         let reserved = self.pools[asked.scope].is_reserved_for(asked.client);
         let mut reservations = scope.reservations.iter().filter(|_| reserved);
@@ -126,7 +132,7 @@ impl DhcpServer {
     }
 
     /// What the client lists in option 55, in its order; without a list everything.
-    fn add_configured(&self, asked: Asked<'_>, options: &mut Options) {
+    fn add_configured(&self, asked: InHand<'_>, options: &mut Options) {
         let layers = self.layers(asked);
         let mut add = |code: OptionCode, value: &[u8]| {
             if options.get(code).is_none() {
@@ -151,7 +157,7 @@ impl DhcpServer {
 }
 
 /// RFC 3046 2.2: what a relay added comes back to it, behind all other options.
-fn echo_relay_information(request: &Message, reply: &mut Message) {
+fn echo_relay_information(request: &DhcpMessage, reply: &mut DhcpMessage) {
     if let Some(information) = request.options.get(OptionCode::RelayAgentInformation) {
         reply.options.set(OptionCode::RelayAgentInformation, information);
     }

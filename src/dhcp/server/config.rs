@@ -27,7 +27,7 @@ pub struct DhcpConfig {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScopeConfig {
     /// The subnet.
-    pub subnet: Subnet,
+    pub subnet: ScopeSubnet,
     /// The addresses that are given out.
     pub range: AddressRange,
     /// Parts of the range that are not.
@@ -58,7 +58,7 @@ pub struct Reservation {
 
 /// A subnet.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Subnet {
+pub struct ScopeSubnet {
     /// Its number.
     pub address: Ipv4Addr,
     /// Its mask.
@@ -79,15 +79,15 @@ pub struct AddressRange {
 pub enum ConfigError {
     /// The mask has ones behind zeros, or the address has bits that the mask does not cover.
     #[error("{0} is no subnet")]
-    NoSubnet(Subnet),
+    NoSubnet(ScopeSubnet),
     /// Two scopes for the same addresses.
     #[error("the subnets {0} and {1} overlap")]
-    SubnetsOverlap(Subnet, Subnet),
+    SubnetsOverlap(ScopeSubnet, ScopeSubnet),
     /// The range ends before it begins.
     #[error("scope {scope}: the range {range} is empty")]
     EmptyRange {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The range.
         range: AddressRange,
     },
@@ -95,7 +95,7 @@ pub enum ConfigError {
     #[error("scope {scope}: the range {range} is not in the subnet")]
     RangeOutside {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The range.
         range: AddressRange,
     },
@@ -103,7 +103,7 @@ pub enum ConfigError {
     #[error("scope {scope}: {address} cannot be the address of a host")]
     NoHost {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The address.
         address: Ipv4Addr,
     },
@@ -111,7 +111,7 @@ pub enum ConfigError {
     #[error("scope {scope}: the exclusion {exclusion} is not in the range")]
     ExclusionOutside {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The exclusion.
         exclusion: AddressRange,
     },
@@ -119,7 +119,7 @@ pub enum ConfigError {
     #[error("scope {scope}: the exclusions {first} and {second} overlap")]
     ExclusionsOverlap {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// One.
         first: AddressRange,
         /// The other.
@@ -129,7 +129,7 @@ pub enum ConfigError {
     #[error("scope {scope}: the reserved address {address} is not in the subnet")]
     ReservationOutside {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The address.
         address: Ipv4Addr,
     },
@@ -137,7 +137,7 @@ pub enum ConfigError {
     #[error("scope {scope}: the reserved address {address} is excluded")]
     ReservationExcluded {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The address.
         address: Ipv4Addr,
     },
@@ -145,7 +145,7 @@ pub enum ConfigError {
     #[error("scope {scope}: {address} is reserved, or its client has a reservation already")]
     ReservedTwice {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// The second reservation's address.
         address: Ipv4Addr,
     },
@@ -153,7 +153,7 @@ pub enum ConfigError {
     #[error("{place}: node type {value} does not exist: 1, 2, 4 or 8")]
     NodeType {
         /// Where the option is set.
-        place: Place,
+        place: OptionPlace,
         /// Its value.
         value: u8,
     },
@@ -161,7 +161,7 @@ pub enum ConfigError {
     #[error("{place}: option {code} cannot have {length} bytes")]
     OptionLength {
         /// Where the option is set.
-        place: Place,
+        place: OptionPlace,
         /// The option.
         code: u8,
         /// The length of its value.
@@ -171,7 +171,7 @@ pub enum ConfigError {
     #[error("{place}: option {code} is not set by hand")]
     OwnOption {
         /// Where the option is set.
-        place: Place,
+        place: OptionPlace,
         /// The option.
         code: u8,
     },
@@ -179,11 +179,11 @@ pub enum ConfigError {
 
 /// Where an option is set.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum OptionPlace {
     /// For the whole server.
     Server,
     /// For a scope.
-    Scope(Subnet),
+    Scope(ScopeSubnet),
     /// For a reservation.
     Reservation(Ipv4Addr),
 }
@@ -205,7 +205,7 @@ impl DhcpConfig {
     /// All mistakes, in the order in which they stand.
     pub fn check(&self) -> Vec<ConfigError> {
         let mut errors = Vec::new();
-        check_options(Place::Server, &self.options, &mut errors);
+        check_options(OptionPlace::Server, &self.options, &mut errors);
         for (n, scope) in self.scopes.iter().enumerate() {
             scope.check(&mut errors);
             let before = self.scopes[..n].iter().map(|scope| scope.subnet);
@@ -222,7 +222,7 @@ impl DhcpConfig {
 impl ScopeConfig {
     /// A scope without exclusions, reservations and options, for leases as the version's dialogs propose
     /// them.
-    pub fn new(subnet: Subnet, range: AddressRange, profile: &DhcpProfile) -> ScopeConfig {
+    pub fn new(subnet: ScopeSubnet, range: AddressRange, profile: &DhcpProfile) -> ScopeConfig {
         ScopeConfig {
             subnet,
             range,
@@ -285,13 +285,13 @@ impl ScopeConfig {
             if self.reservations[..n].iter().any(same) {
                 errors.push(ConfigError::ReservedTwice { scope, address });
             }
-            check_options(Place::Reservation(address), &reservation.options, errors);
+            check_options(OptionPlace::Reservation(address), &reservation.options, errors);
         }
-        check_options(Place::Scope(scope), &self.options, errors);
+        check_options(OptionPlace::Scope(scope), &self.options, errors);
     }
 }
 
-fn check_options(place: Place, options: &Options, errors: &mut Vec<ConfigError>) {
+fn check_options(place: OptionPlace, options: &Options, errors: &mut Vec<ConfigError>) {
     for (option, value) in options.iter() {
         let code = option.into();
         if OWN.contains(&option) {
@@ -304,11 +304,11 @@ fn check_options(place: Place, options: &Options, errors: &mut Vec<ConfigError>)
     }
 }
 
-impl Subnet {
+impl ScopeSubnet {
     /// The subnet of this address with so many leading ones in its mask, 32 at most.
-    pub fn new(address: Ipv4Addr, ones: u8) -> Subnet {
+    pub fn new(address: Ipv4Addr, ones: u8) -> ScopeSubnet {
         let mask = u32::MAX.checked_shl(32 - u32::from(ones.min(32))).unwrap_or(0);
-        Subnet { address: (u32::from(address) & mask).into(), mask: mask.into() }
+        ScopeSubnet { address: (u32::from(address) & mask).into(), mask: mask.into() }
     }
 
     /// Whether the address is one of the subnet's.
@@ -326,7 +326,7 @@ impl Subnet {
         mask.leading_ones() + mask.trailing_zeros() == 32 && address & !mask == 0
     }
 
-    fn overlaps(self, other: Subnet) -> bool {
+    fn overlaps(self, other: ScopeSubnet) -> bool {
         self.contains(other.address) || other.contains(self.address)
     }
 
@@ -371,7 +371,7 @@ impl Reservation {
     }
 }
 
-impl fmt::Display for Subnet {
+impl fmt::Display for ScopeSubnet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.is_valid() {
             true => write!(f, "{}/{}", self.address, u32::from(self.mask).count_ones()),
@@ -386,12 +386,12 @@ impl fmt::Display for AddressRange {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for OptionPlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Place::Server => write!(f, "server options"),
-            Place::Scope(subnet) => write!(f, "scope {subnet}"),
-            Place::Reservation(address) => write!(f, "reservation {address}"),
+            OptionPlace::Server => write!(f, "server options"),
+            OptionPlace::Scope(subnet) => write!(f, "scope {subnet}"),
+            OptionPlace::Reservation(address) => write!(f, "reservation {address}"),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! What goes into the DHCP server and what comes out of it.
 
-use super::config::Subnet;
+use super::config::ScopeSubnet;
 use crate::base::ByteRange;
 use crate::dhcp::message::DamagedMessage;
 use crate::dhcp::{Destination, HardwareAddress};
@@ -151,12 +151,12 @@ pub enum ServerEvent {
     /// A client got no offer because no address is left.
     Exhausted {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
     },
     /// A scope is four fifths full; 1020 in the event log (Q165006).
     NearlyFull {
         /// The scope.
-        scope: Subnet,
+        scope: ScopeSubnet,
         /// Addresses in use.
         used: u32,
         /// Addresses in all.

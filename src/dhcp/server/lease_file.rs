@@ -107,10 +107,10 @@ pub fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut Vec<u8>)
     out.extend_from_slice(&sum.to_be_bytes());
 }
 
-type Record = (Ipv4Addr, Option<StoredLease>);
+type LeaseRecord = (Ipv4Addr, Option<StoredLease>);
 
 /// The first record, and what follows it.
-fn read_record(bytes: &[u8]) -> Option<(Record, &[u8])> {
+fn read_record(bytes: &[u8]) -> Option<(LeaseRecord, &[u8])> {
     let (&[mark, high, low], _) = bytes.split_first_chunk::<3>()?;
     let end = usize::from(u16::from_be_bytes([high, low])) + FRAME;
     let (record, rest) = bytes.split_at_checked(end)?;
@@ -119,7 +119,7 @@ fn read_record(bytes: &[u8]) -> Option<(Record, &[u8])> {
     whole.then(|| read_body(&summed[2..])).flatten().map(|record| (record, rest))
 }
 
-fn read_body(body: &[u8]) -> Option<Record> {
+fn read_body(body: &[u8]) -> Option<LeaseRecord> {
     let (&kind, body) = body.split_first()?;
     let (&address, mut body) = body.split_first_chunk::<4>()?;
     let address = Ipv4Addr::from(address);

@@ -12,13 +12,15 @@ mod pool;
 mod profile;
 mod requests;
 
-pub use config::{AddressRange, ConfigError, DhcpConfig, Place, Reservation, ScopeConfig, Subnet};
+pub use config::{
+    AddressRange, ConfigError, DhcpConfig, OptionPlace, Reservation, ScopeConfig, ScopeSubnet,
+};
 pub use io::{Refusal, ServerEvent, ServerInput, ServerOutput};
 pub use lease_file::{Holder, LeaseFile, StoredLease};
 pub use profile::DhcpProfile;
 
 use super::ClientId;
-use super::message::Message;
+use super::message::DhcpMessage;
 use crate::base::{Machine, Now, Outbox, SimDuration, SimTime};
 use dhcproto::v4::MessageType;
 use pool::Pool;
@@ -44,7 +46,7 @@ pub struct DhcpServer {
     /// One for each scope.
     pools: Vec<Pool>,
     probing: Vec<Probing>,
-    held: VecDeque<Held>,
+    held: VecDeque<HeldReply>,
     /// Records in the lease file; `None` if it must be written anew before anything is appended.
     records: Option<usize>,
     last_ticket: u64,
@@ -61,26 +63,26 @@ struct Probing {
     until: SimTime,
     interface: Ipv4Addr,
     /// Its DHCPDISCOVER.
-    request: Message,
+    request: DhcpMessage,
 }
 
 /// An answer that waits for the disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Held {
+struct HeldReply {
     ticket: u64,
     interface: Ipv4Addr,
-    reply: Message,
+    reply: DhcpMessage,
     event: ServerEvent,
 }
 
 /// What a message needs on its way through the server.
 #[derive(Copy, Clone)]
-struct Asked<'a> {
+struct InHand<'a> {
     client: &'a ClientId,
     /// The scope of the subnet on which the client is.
     scope: usize,
     interface: Ipv4Addr,
-    request: &'a Message,
+    request: &'a DhcpMessage,
 }
 
 impl DhcpServer {
@@ -166,7 +168,7 @@ impl DhcpServer {
         now: Now,
         out: &mut Outbox<ServerOutput>,
     ) {
-        let request = match Message::decode(bytes) {
+        let request = match DhcpMessage::decode(bytes) {
             Ok(request) if request.is_request => request,
             // Answers of other servers, seen because they were broadcast.
             Ok(_) => return,
@@ -185,7 +187,7 @@ impl DhcpServer {
         let Some(scope) = self.scope_of(at) else {
             return out.push(ServerOutput::Observe(ServerEvent::NoScope { at }));
         };
-        let asked = Asked { client: &client, scope, interface, request: &request };
+        let asked = InHand { client: &client, scope, interface, request: &request };
         if !self.config.scopes[scope].is_active {
             return self.is_off(asked, out);
         }
@@ -251,7 +253,9 @@ impl DhcpServer {
 
     fn durable(&mut self, ticket: u64, out: &mut Outbox<ServerOutput>) {
         while self.held.front().is_some_and(|held| held.ticket <= ticket) {
-            let Some(Held { interface, reply, event, .. }) = self.held.pop_front() else { return };
+            let Some(HeldReply { interface, reply, event, .. }) = self.held.pop_front() else {
+                return;
+            };
             self.send(interface, &reply, out);
             out.push(ServerOutput::Observe(event));
         }

@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 
 /// What an address is to a client that asks for it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
+pub(super) enum Availability {
     /// The client has it, has just been offered it, or it is reserved for it.
     Own,
     /// Nobody has it.
@@ -116,17 +116,17 @@ impl Pool {
         scope: &ScopeConfig,
         address: Ipv4Addr,
         client: &ClientId,
-    ) -> Standing {
+    ) -> Availability {
         if let Some(reserved) = self.reservation(client) {
-            return if reserved == address { Standing::Own } else { Standing::Taken };
+            return if reserved == address { Availability::Own } else { Availability::Taken };
         }
         let for_others = self.reserved.get(&address).is_some_and(|reserved| reserved != client);
         match self.bindings.get(&address) {
-            _ if for_others => Standing::Taken,
-            Some(binding) if binding.client() == Some(client) => Standing::Own,
-            Some(_) => Standing::Taken,
-            None if is_given_out(scope, address) => Standing::Free,
-            None => Standing::Outside,
+            _ if for_others => Availability::Taken,
+            Some(binding) if binding.client() == Some(client) => Availability::Own,
+            Some(_) => Availability::Taken,
+            None if is_given_out(scope, address) => Availability::Free,
+            None => Availability::Outside,
         }
     }
 
@@ -246,7 +246,7 @@ const NAME_MAX: usize = 63;
 
 #[cfg(test)]
 mod tests {
-    use super::super::config::{AddressRange, Subnet};
+    use super::super::config::{AddressRange, ScopeSubnet};
     use super::super::profile::DhcpProfile;
     use super::*;
     use proptest::prelude::*;
@@ -262,7 +262,8 @@ mod tests {
     /// Addresses 10 to 19 without 13 and 14; 16 is reserved for client 200.
     fn scope() -> ScopeConfig {
         let range = AddressRange::new(address(10), address(19));
-        let mut scope = ScopeConfig::new(Subnet::new(address(0), 24), range, &DhcpProfile::w2k());
+        let mut scope =
+            ScopeConfig::new(ScopeSubnet::new(address(0), 24), range, &DhcpProfile::w2k());
         scope.exclusions.push(AddressRange::new(address(13), address(14)));
         scope.reservations.push(super::super::config::Reservation {
             address: address(16),
@@ -289,7 +290,7 @@ mod tests {
                     1 => Some(address(10 + n % 10)),
                     _ => None,
                 };
-                let is_free = |&a: &Ipv4Addr| pool.standing(&scope, a, &client(n)) == Standing::Free;
+                let is_free = |&a: &Ipv4Addr| pool.standing(&scope, a, &client(n)) == Availability::Free;
                 if let Some(chosen) = chosen.filter(is_free) {
                     taken.retain(|_, holder| *holder != client(n));
                     taken.insert(chosen, client(n));
@@ -300,7 +301,7 @@ mod tests {
                     pool.free(address(10 + n % 10));
                 }
                 for (&a, holder) in &taken {
-                    prop_assert_eq!(pool.standing(&scope, a, holder), Standing::Own);
+                    prop_assert_eq!(pool.standing(&scope, a, holder), Availability::Own);
                     prop_assert_eq!(pool.address_of(holder), Some(a));
                 }
             }

@@ -1,18 +1,17 @@
 //! What the server does with each type of message (RFC 2131 4.3).
 
+use super::answers::ServerOut;
 use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::lease_file::StoredLease;
-use super::pool::Standing;
-use super::{Asked, DhcpServer, HELD_MAX, Held, PROBING_MAX, Probing};
-use crate::base::{Now, Outbox, SimDuration, WallTime};
+use super::pool::Availability;
+use super::{DhcpServer, HELD_MAX, HeldReply, InHand, PROBING_MAX, Probing};
+use crate::base::{Now, SimDuration, WallTime};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 
-type Out = Outbox<ServerOutput>;
-
 impl DhcpServer {
     /// RFC 2131 4.3.1: the client's own address, else the one it asks for, else the next free one.
-    pub(super) fn discover(&mut self, asked: Asked<'_>, now: Now, out: &mut Out) {
+    pub(super) fn discover(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
         // The offer answers the message with which the pings began: a client that gives each try another
         // number never takes it (Q147872).
         if self.probing.iter().any(|probing| probing.client == *asked.client) {
@@ -26,7 +25,7 @@ impl DhcpServer {
         let wished = asked.request.requested().and_then(|address| {
             let scope = *wire.iter().find(|&&scope| self.subnet(scope).contains(address))?;
             let standing = self.standing(scope, address, &asked);
-            (standing == Standing::Free).then_some((scope, address))
+            (standing == Availability::Free).then_some((scope, address))
         });
         let (scope, address) = match own.or(wished).or_else(|| self.next_free(&wire)) {
             Some(found) => found,
@@ -40,7 +39,7 @@ impl DhcpServer {
         let until = now.time + profile.probe_wait * probes.into();
         // What was leased before is not pinged (Q161430).
         if probes == 0 || self.pools[scope].lease(address).is_some() {
-            return self.offer(Asked { scope, ..asked }, address, now, out);
+            return self.offer(InHand { scope, ..asked }, address, now, out);
         }
         if self.probing.len() >= PROBING_MAX {
             return;
@@ -58,9 +57,9 @@ impl DhcpServer {
     }
 
     /// The address that the client has here or that is reserved for it, unless somebody else uses it.
-    fn own_address(&self, scope: usize, asked: &Asked<'_>) -> Option<Ipv4Addr> {
+    fn own_address(&self, scope: usize, asked: &InHand<'_>) -> Option<Ipv4Addr> {
         let address = self.pools[scope].address_of(asked.client)?;
-        (self.standing(scope, address, asked) == Standing::Own).then_some(address)
+        (self.standing(scope, address, asked) == Availability::Own).then_some(address)
     }
 
     fn next_free(&mut self, wire: &[usize]) -> Option<(usize, Ipv4Addr)> {
@@ -68,12 +67,12 @@ impl DhcpServer {
         wire.iter().find_map(|&scope| Some((scope, pools[scope].lowest_free(&scopes[scope])?)))
     }
 
-    fn standing(&self, scope: usize, address: Ipv4Addr, asked: &Asked<'_>) -> Standing {
+    fn standing(&self, scope: usize, address: Ipv4Addr, asked: &InHand<'_>) -> Availability {
         self.pools[scope].standing(&self.config.scopes[scope], address, asked.client)
     }
 
     /// Somebody answered the ping: the address is bad, and the client gets another one.
-    pub(super) fn probe_answered(&mut self, address: Ipv4Addr, now: Now, out: &mut Out) {
+    pub(super) fn probe_answered(&mut self, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
         let Some(n) = self.probing.iter().position(|probing| probing.address == address) else {
             return;
         };
@@ -81,22 +80,26 @@ impl DhcpServer {
         self.mark_bad(address, false, now, out);
         let (client, request) = (&probing.client, &probing.request);
         if let Some(scope) = self.scope_of(address) {
-            self.discover(Asked { client, scope, interface: probing.interface, request }, now, out);
+            self.discover(
+                InHand { client, scope, interface: probing.interface, request },
+                now,
+                out,
+            );
         }
     }
 
     /// Nobody answered the pings.
-    pub(super) fn probes_over(&mut self, now: Now, out: &mut Out) {
+    pub(super) fn probes_over(&mut self, now: Now, out: &mut ServerOut) {
         while let Some(n) = self.probing.iter().position(|probing| probing.until <= now.time) {
             let Probing { address, client, interface, request, .. } = self.probing.remove(n);
             if let Some(scope) = self.scope_of(address) {
-                let asked = Asked { client: &client, scope, interface, request: &request };
+                let asked = InHand { client: &client, scope, interface, request: &request };
                 self.offer(asked, address, now, out);
             }
         }
     }
 
-    fn mark_bad(&mut self, address: Ipv4Addr, declined: bool, now: Now, out: &mut Out) {
+    fn mark_bad(&mut self, address: Ipv4Addr, declined: bool, now: Now, out: &mut ServerOut) {
         let Some(scope) = self.scope_of(address) else { return };
         let lease = StoredLease { holder: None, until: self.end(now, self.config.profile.bad_for) };
         self.pools[scope].store(address, lease.clone(), SimDuration::ZERO);
@@ -111,7 +114,7 @@ impl DhcpServer {
     }
 
     /// RFC 2131 4.3.2: which of the four states the client is in shows in what it fills in.
-    pub(super) fn request(&mut self, asked: Asked<'_>, now: Now, out: &mut Out) {
+    pub(super) fn request(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
         let (request, chosen) = (asked.request, asked.request.server());
         if let Some(server) = chosen.filter(|&server| server != asked.interface) {
             return self.other_chosen(asked, server, out);
@@ -133,27 +136,27 @@ impl DhcpServer {
             return self.refuse_or_not(asked, address, Refusal::WrongSubnet, out);
         };
         self.reclaim(scope, now, out);
-        let asked = Asked { scope, ..asked };
+        let asked = InHand { scope, ..asked };
         match self.standing(scope, address, &asked) {
-            Standing::Own => self.lease(asked, address, now, out),
-            Standing::Taken => {
+            Availability::Own => self.lease(asked, address, now, out),
+            Availability::Taken => {
                 // A reservation came between: the client has to move, and its address is free.
                 self.give_up(asked, address, out);
                 self.refuse(asked, address, Refusal::Taken, out);
             }
             // The offer was kept too short, or the client's address was never written down.
-            Standing::Free if chosen.is_some() || self.config.profile.adopts => {
+            Availability::Free if chosen.is_some() || self.config.profile.adopts => {
                 self.lease(asked, address, now, out);
             }
-            Standing::Free => {
+            Availability::Free => {
                 out.push(ServerOutput::Observe(ServerEvent::NotKnown { address, client }))
             }
-            Standing::Outside => self.refuse_or_not(asked, address, Refusal::NotGivenOut, out),
+            Availability::Outside => self.refuse_or_not(asked, address, Refusal::NotGivenOut, out),
         }
     }
 
     /// A scope that is switched off gives nothing, and leaves refusals to others, as a rule (Q228597).
-    pub(super) fn is_off(&mut self, asked: Asked<'_>, out: &mut Out) {
+    pub(super) fn is_off(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         let request = asked.request;
         let is_for_others = request.server().is_some_and(|server| server != asked.interface);
         if request.kind != MessageType::Request
@@ -169,7 +172,7 @@ impl DhcpServer {
     }
 
     /// The client took another server's offer: ours is taken back (RFC 2131 3.1.4).
-    fn other_chosen(&mut self, asked: Asked<'_>, server: Ipv4Addr, out: &mut Out) {
+    fn other_chosen(&mut self, asked: InHand<'_>, server: Ipv4Addr, out: &mut ServerOut) {
         self.probing.retain(|probing| probing.client != *asked.client);
         let keeps = self.config.profile.keeps_unchosen;
         for scope in self.scopes_of_wire(asked.scope).filter(|_| !keeps) {
@@ -185,7 +188,13 @@ impl DhcpServer {
     }
 
     /// Only a server that knows all about its subnets may refuse what another one may have given.
-    fn refuse_or_not(&mut self, asked: Asked<'_>, address: Ipv4Addr, why: Refusal, out: &mut Out) {
+    fn refuse_or_not(
+        &mut self,
+        asked: InHand<'_>,
+        address: Ipv4Addr,
+        why: Refusal,
+        out: &mut ServerOut,
+    ) {
         if self.config.profile.authoritative {
             return self.refuse(asked, address, why, out);
         }
@@ -194,7 +203,7 @@ impl DhcpServer {
     }
 
     /// Writes the lease down; the client hears of it when it is on the disk.
-    fn lease(&mut self, asked: Asked<'_>, address: Ipv4Addr, now: Now, out: &mut Out) {
+    fn lease(&mut self, asked: InHand<'_>, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
         if self.held.len() >= HELD_MAX {
             return;
         }
@@ -208,22 +217,22 @@ impl DhcpServer {
         let ticket = self.write(address, Some(&lease), out);
         let event = ServerEvent::Leased { address, client: asked.request.hardware, renewed };
         let reply = self.ack(asked, address);
-        self.held.push_back(Held { ticket, interface: asked.interface, reply, event });
+        self.held.push_back(HeldReply { ticket, interface: asked.interface, reply, event });
     }
 
     /// RFC 2131 4.3.3. RFC 1541 had the address in `ciaddr`.
-    pub(super) fn decline(&mut self, asked: Asked<'_>, now: Now, out: &mut Out) {
+    pub(super) fn decline(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
         let old = (!self.config.profile.ignores_old_decline).then_some(asked.request.client);
         let Some(address) = asked.request.requested().or(old) else { return };
         let Some(scope) = self.scope_of(address) else { return };
         // Only its holder can say so, or else anybody could empty a scope.
-        if self.standing(scope, address, &asked) == Standing::Own {
+        if self.standing(scope, address, &asked) == Availability::Own {
             self.mark_bad(address, true, now, out);
         }
     }
 
     /// RFC 2131 4.3.4.
-    pub(super) fn release(&mut self, asked: Asked<'_>, out: &mut Out) {
+    pub(super) fn release(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         let address = asked.request.client;
         if self.give_up(asked, address, out) {
             out.push(ServerOutput::Observe(ServerEvent::Released { address }));
@@ -231,7 +240,7 @@ impl DhcpServer {
     }
 
     /// Frees an address if it is the client's. Returned is whether it was.
-    fn give_up(&mut self, asked: Asked<'_>, address: Ipv4Addr, out: &mut Out) -> bool {
+    fn give_up(&mut self, asked: InHand<'_>, address: Ipv4Addr, out: &mut ServerOut) -> bool {
         let Some(scope) = self.scope_of(address) else { return false };
         let pool = &mut self.pools[scope];
         let holder = pool.lease(address).and_then(|lease| lease.holder.as_ref());

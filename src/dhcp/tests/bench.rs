@@ -29,7 +29,7 @@ pub fn mac(n: u8) -> [u8; 6] {
 pub fn config(profile: DhcpProfile) -> DhcpConfig {
     let scope = |address: fn(u8) -> Ipv4Addr| {
         let range = AddressRange::new(address(100), address(109));
-        let mut scope = ScopeConfig::new(Subnet::new(address(0), 24), range, &profile);
+        let mut scope = ScopeConfig::new(ScopeSubnet::new(address(0), 24), range, &profile);
         scope.lease = Some(SimDuration::from_hours(8));
         scope.options.set_address(OptionCode::Router, address(1));
         scope
@@ -66,7 +66,7 @@ pub struct Bench {
     pub waiting: Vec<u64>,
     pub events: Vec<ServerEvent>,
     /// Every message that was sent, by whomever.
-    pub messages: Vec<(SimTime, Message)>,
+    pub messages: Vec<(SimTime, DhcpMessage)>,
     /// Addresses that somebody uses without asking.
     pub squatters: BTreeSet<Ipv4Addr>,
     pub router_answers: bool,
@@ -138,7 +138,7 @@ impl Bench {
     }
 
     /// The last message of this type.
-    pub fn last(&self, kind: MessageType) -> &Message {
+    pub fn last(&self, kind: MessageType) -> &DhcpMessage {
         let found = self.messages.iter().rev().find(|(_, message)| message.kind == kind);
         &found.unwrap_or_else(|| panic!("no {kind:?}")).1
     }
@@ -216,7 +216,7 @@ impl Bench {
     }
 
     fn note(&mut self, bytes: &[u8]) {
-        let message = Message::decode(bytes).expect("machines send what can be read");
+        let message = DhcpMessage::decode(bytes).expect("machines send what can be read");
         self.messages.push((self.now.time, message));
     }
 

@@ -43,7 +43,7 @@ fn every_mistake_says_what_and_where() {
         ]
     );
     assert_eq!(
-        mistakes(|c| c.scopes[1].subnet = Subnet::new(near(0), 23)),
+        mistakes(|c| c.scopes[1].subnet = ScopeSubnet::new(near(0), 23)),
         ["the subnets 10.0.0.0/24 and 10.0.0.0/23 overlap"]
     );
     assert_eq!(

@@ -28,7 +28,7 @@ fn real_frames_are_read_and_written_again() {
         "0101060019666075000000000000000000000000000000000000000002005e10004200000000000000000000",
         "638253633501010c054c41425043370501032c2e2fff",
     );
-    let message = Message::decode(&discover).expect("whole");
+    let message = DhcpMessage::decode(&discover).expect("whole");
     assert_eq!((message.kind, message.xid), (MessageType::Discover, 0x1966_6075));
     assert_eq!(message.options.text(OptionCode::Hostname), Some(&b"LABPC"[..]));
     assert_eq!(
@@ -41,7 +41,7 @@ fn real_frames_are_read_and_written_again() {
         "6382536335010536040a3701013304000002580104ffffff0003040a3701012c080a37012c0a37012d2e0108\
          2f036c6162ff",
     );
-    let message = Message::decode(&ack).expect("whole");
+    let message = DhcpMessage::decode(&ack).expect("whole");
     assert_eq!((message.kind, message.yours), (MessageType::Ack, Ipv4Addr::new(10, 55, 1, 100)));
     let wins: Vec<_> = message.options.addresses(OptionCode::NetBiosNameServers).collect();
     assert_eq!(wins, [Ipv4Addr::new(10, 55, 1, 44), Ipv4Addr::new(10, 55, 1, 45)]);
@@ -52,11 +52,11 @@ fn real_frames_are_read_and_written_again() {
         "6382536335010636040a370101381f7265717565737465642061646472657373206e6f7420617661696c6162\
          6c65ff",
     );
-    let message = Message::decode(&nak).expect("whole");
+    let message = DhcpMessage::decode(&nak).expect("whole");
     assert_eq!((message.kind, message.broadcast), (MessageType::Nak, true));
     for bytes in [discover, ack, nak] {
         let mut again = Vec::new();
-        assert_eq!(Message::decode(&bytes).expect("whole").encode(308, &mut again), 0);
+        assert_eq!(DhcpMessage::decode(&bytes).expect("whole").encode(308, &mut again), 0);
         assert_eq!(again, bytes, "type first, then the options in their order");
     }
 }
@@ -122,18 +122,18 @@ fn options_go_on_in_other_fields() {
     // `file` first, then `sname` (RFC 2131 4.1); pieces of one option are joined (RFC 3396).
     bytes[108..112].copy_from_slice(&[12, 1, b'C', 255]);
     bytes[44..52].copy_from_slice(&[12, 1, b'D', 0, 46, 1, 8, 255]);
-    let message = Message::decode(&bytes).expect("whole");
+    let message = DhcpMessage::decode(&bytes).expect("whole");
     assert_eq!(message.options.text(OptionCode::Hostname), Some(&b"ABCD"[..]));
     assert_eq!(message.options.byte(OptionCode::NetBiosNodeType), Some(8));
     bytes[51] = 12;
     let no_end = DamagedMessage::Option(DamagedOption::NoEnd);
-    assert_eq!(Message::decode(&bytes), Err(no_end));
+    assert_eq!(DhcpMessage::decode(&bytes), Err(no_end));
 }
 
 #[test]
 fn damage_is_told() {
     let header = "0101060019666075000000000000000000000000000000000000000002005e1000420000";
-    let damage = |options: &str| Message::decode(&frame(header, options)).expect_err("damaged");
+    let damage = |options: &str| DhcpMessage::decode(&frame(header, options)).expect_err("damaged");
     let option = DamagedMessage::Option;
     assert_eq!(damage("63825363 350101 0c"), option(DamagedOption::NoEnd), "zeros are padding");
     assert_eq!(damage("63825363 350101 0cff"), option(DamagedOption::CutOff(12)));
@@ -142,26 +142,27 @@ fn damage_is_told() {
     assert_eq!(damage("63825363 ff"), DamagedMessage::NoType);
     assert_eq!(damage("00000000 ff"), DamagedMessage::Magic);
     assert_eq!(damage("63825363 350101 340104 ff"), option(DamagedOption::Value(52)));
-    assert_eq!(Message::decode(&[1; 239]), Err(DamagedMessage::Short(239)));
+    assert_eq!(DhcpMessage::decode(&[1; 239]), Err(DamagedMessage::Short(239)));
     let mut long = frame(header, "63825363 350101 ff");
     long[2] = 17;
-    assert_eq!(Message::decode(&long), Err(DamagedMessage::HardwareLength(17)));
+    assert_eq!(DhcpMessage::decode(&long), Err(DamagedMessage::HardwareLength(17)));
 }
 
 #[test]
 fn what_has_no_room_is_left_out_and_counted() {
-    let mut message = Message::request(MessageType::Discover, 1, HardwareAddress::ethernet(mac(1)));
+    let mut message =
+        DhcpMessage::request(MessageType::Discover, 1, HardwareAddress::ethernet(mac(1)));
     message.options.set(OptionCode::Hostname, &[b'a'; 300]).set(OptionCode::NetBiosNodeType, &[8]);
     let mut bytes = Vec::new();
     assert_eq!(message.encode(100, &mut bytes), 1);
-    let short = Message::decode(&bytes).expect("whole");
+    let short = DhcpMessage::decode(&bytes).expect("whole");
     assert_eq!((bytes.len(), short.options.byte(OptionCode::NetBiosNodeType)), (300, Some(8)));
     bytes.clear();
     assert_eq!(message.encode(336, &mut bytes), 0);
-    assert_eq!(Message::decode(&bytes), Ok(message), "300 bytes in two pieces");
+    assert_eq!(DhcpMessage::decode(&bytes), Ok(message), "300 bytes in two pieces");
 }
 
-fn any_message() -> impl Strategy<Value = Message> {
+fn any_message() -> impl Strategy<Value = DhcpMessage> {
     let option = (1u8..255, proptest::collection::vec(any::<u8>(), 0..300));
     let fits = |(code, value): &(u8, Vec<u8>)| {
         ![52, 53].contains(code) && crate::dhcp::options::length_fits((*code).into(), value.len())
@@ -175,7 +176,7 @@ fn any_message() -> impl Strategy<Value = Message> {
             for (code, value) in options {
                 all.set(code.into(), &value);
             }
-            Message {
+            DhcpMessage {
                 is_request,
                 hops,
                 secs,
@@ -185,7 +186,7 @@ fn any_message() -> impl Strategy<Value = Message> {
                 next_server,
                 relay,
                 options: all,
-                ..Message::request(kind.into(), xid, HardwareAddress::ethernet(hardware))
+                ..DhcpMessage::request(kind.into(), xid, HardwareAddress::ethernet(hardware))
             }
         },
     )
@@ -196,7 +197,7 @@ proptest! {
     fn what_is_written_is_read(message in any_message()) {
         let mut bytes = Vec::new();
         prop_assert_eq!(message.encode(10_000, &mut bytes), 0);
-        prop_assert_eq!(Message::decode(&bytes), Ok(message));
+        prop_assert_eq!(DhcpMessage::decode(&bytes), Ok(message));
     }
 
     /// Machines take whatever comes: random bytes, and messages with damaged places.
@@ -217,7 +218,7 @@ proptest! {
         let n = bench.boot(ClientProfile::w2k(), false);
         let cut = &bytes[..cut.index(bytes.len())];
         for bytes in [&bytes[..], cut, &noise] {
-            let _ = Message::decode(bytes);
+            let _ = DhcpMessage::decode(bytes);
             for broadcast in [false, true] {
                 let interface = near(1);
                 bench.ask_server(ServerInput::Datagram { interface, broadcast, bytes });

@@ -21,8 +21,9 @@ fn a_client_behind_a_relay_gets_an_address_of_its_subnet() {
 }
 
 /// What a relay with two servers makes of a request with these fields.
-fn relayed(change: impl FnOnce(&mut Message)) -> Vec<(Destination, Message)> {
-    let mut message = Message::request(MessageType::Discover, 7, HardwareAddress::ethernet(mac(1)));
+fn relayed(change: impl FnOnce(&mut DhcpMessage)) -> Vec<(Destination, DhcpMessage)> {
+    let mut message =
+        DhcpMessage::request(MessageType::Discover, 7, HardwareAddress::ethernet(mac(1)));
     message.secs = 4;
     change(&mut message);
     let mut bytes = Vec::new();
@@ -33,7 +34,7 @@ fn relayed(change: impl FnOnce(&mut Message)) -> Vec<(Destination, Message)> {
     let now = Bench::new(super::bench::config(DhcpProfile::w2k())).now;
     relay.handle(RelayInput { interface: RELAY, bytes: &bytes }, now, &mut out);
     let sent = out.items.iter().map(|RelayOutput::Send { to, bytes, .. }| {
-        (*to, Message::decode(out.bytes(*bytes)).expect("whole"))
+        (*to, DhcpMessage::decode(out.bytes(*bytes)).expect("whole"))
     });
     sent.collect()
 }
@@ -51,7 +52,7 @@ fn every_server_gets_a_request_once() {
 
 #[test]
 fn answers_reach_clients_as_they_can_take_them() {
-    let answer = |change: fn(&mut Message)| {
+    let answer = |change: fn(&mut DhcpMessage)| {
         let sent = relayed(|message| {
             (message.is_request, message.kind) = (false, MessageType::Offer);
             (message.relay, message.yours) = (RELAY, far(100));

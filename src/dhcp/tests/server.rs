@@ -14,9 +14,9 @@ fn ask(
     bench: &mut Bench,
     kind: MessageType,
     n: u8,
-    change: impl FnOnce(&mut Message),
-) -> Option<Message> {
-    let mut message = Message::request(kind, 77, hardware(n));
+    change: impl FnOnce(&mut DhcpMessage),
+) -> Option<DhcpMessage> {
+    let mut message = DhcpMessage::request(kind, 77, hardware(n));
     change(&mut message);
     let mut bytes = Vec::new();
     message.encode(308, &mut bytes);
@@ -27,20 +27,20 @@ fn ask(
     bench.messages.get(sent).map(|(_, message)| message.clone())
 }
 
-fn wish(address: Ipv4Addr) -> impl FnOnce(&mut Message) {
+fn wish(address: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
     move |message| {
         message.options.set_address(OptionCode::RequestedIpAddress, address);
     }
 }
 
-fn choose(address: Ipv4Addr, server: Ipv4Addr) -> impl FnOnce(&mut Message) {
+fn choose(address: Ipv4Addr, server: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
     move |message| {
         wish(address)(message);
         message.options.set_address(OptionCode::ServerIdentifier, server);
     }
 }
 
-fn have(address: Ipv4Addr) -> impl FnOnce(&mut Message) {
+fn have(address: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
     move |message| message.client = address
 }
 
@@ -63,20 +63,21 @@ fn bench_with(change: impl FnOnce(&mut DhcpConfig)) -> Bench {
 fn requests_are_granted_refused_or_ignored() {
     use MessageType::{Ack, Nak};
     // Client 1 has 10.0.0.100. All others ask for an address the server did not give them.
-    let kind = |authoritative, adopts, n, change: &dyn Fn(&mut Message)| {
+    let kind = |authoritative, adopts, n, change: &dyn Fn(&mut DhcpMessage)| {
         let mut bench = bench_with(|config| {
             (config.profile.authoritative, config.profile.adopts) = (authoritative, adopts);
         });
         assert_eq!(lease(&mut bench, 1), near(100));
         ask(&mut bench, MessageType::Request, n, |message| change(message)).map(|m| m.kind)
     };
-    let reboot = |address| move |message: &mut Message| wish(address)(message);
-    let renew = |address| move |message: &mut Message| have(address)(message);
+    let reboot = |address| move |message: &mut DhcpMessage| wish(address)(message);
+    let renew = |address| move |message: &mut DhcpMessage| have(address)(message);
     for authoritative in [true, false] {
         let refused = authoritative.then_some(Nak);
         for adopts in [true, false] {
             let adopted = adopts.then_some(Ack);
-            let kind = |n, change: &dyn Fn(&mut Message)| kind(authoritative, adopts, n, change);
+            let kind =
+                |n, change: &dyn Fn(&mut DhcpMessage)| kind(authoritative, adopts, n, change);
             assert_eq!(kind(1, &reboot(near(100))), Some(Ack), "its own, after a reboot");
             assert_eq!(kind(1, &renew(near(100))), Some(Ack), "its own, renewed");
             assert_eq!(kind(2, &reboot(near(100))), Some(Nak), "somebody else's");
@@ -111,7 +112,7 @@ fn the_nearest_option_wins_and_only_what_is_listed_is_sent() {
     let reserved = domain(1, Ipv4Addr::UNSPECIFIED);
     assert_eq!(reserved.yours, near(7));
     assert_eq!(reserved.options.number(OptionCode::Renewal), Some(60));
-    let text = |offer: &Message| offer.options.text(OptionCode::DomainName).map(<[u8]>::to_vec);
+    let text = |offer: &DhcpMessage| offer.options.text(OptionCode::DomainName).map(<[u8]>::to_vec);
     assert_eq!(text(&reserved).as_deref(), Some(&b"reserved.example"[..]));
     let scoped = domain(2, Ipv4Addr::UNSPECIFIED);
     assert_eq!(text(&scoped).as_deref(), Some(&b"scope.example"[..]));

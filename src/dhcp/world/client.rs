@@ -8,9 +8,9 @@ use crate::dhcp::{
 };
 use crate::net::{PacketHeader, SubnetId};
 use crate::scenario::{HostProfile, HostRef, Installed, WorldPlan};
-use crate::sim::cpu::Work;
+use crate::sim::cpu::CpuWork;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Death, Desk, Ear, Heard, Life, Notice, Service, What, World};
+use crate::sim::{Death, Desk, Ear, Heard, HostNotice, Life, Service, What, World};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -94,7 +94,7 @@ impl Automatic {
                 ClientOutput::Configured { lease, how } => {
                     self.client.share(desk.shared::<SharedOptions>());
                     let options = &self.client.lease().unwrap_or(lease).options;
-                    desk.notify(Notice::Network {
+                    desk.notify(HostNotice::Network {
                         name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
                     });
@@ -156,7 +156,7 @@ impl Service for Automatic {
         true
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
         if !heard.broadcast || desk.reaches_host(heard) {
             self.tell(ClientInput::Datagram { bytes: heard.bytes }, desk);
         }

@@ -13,7 +13,7 @@ use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
 use crate::measure::Heading;
 use crate::protocols::Protocol;
 use crate::scenario::Watching;
-use crate::sim::{Concerns, Topic, World};
+use crate::sim::{Addressees, Topic, World};
 
 /// What DHCP brings.
 pub static DHCP: Protocol = Protocol {
@@ -40,10 +40,10 @@ const ADAPTER_AT: usize = 28;
 
 /// Tells a world how the ports of DHCP are read: answers concern the client that they name.
 fn open_ports(world: &mut World) {
-    world.open_port(SERVER_PORT, |_| Concerns::All(SERVERS));
+    world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
     world.open_port(CLIENT_PORT, |bytes| {
         let adapter = bytes.get(ADAPTER_AT..).and_then(<[u8]>::first_chunk);
-        adapter.map_or(Concerns::Nobody, |adapter| Concerns::All(topic_of(*adapter)))
+        adapter.map_or(Addressees::Nobody, |adapter| Addressees::All(topic_of(*adapter)))
     });
 }
 

@@ -7,7 +7,7 @@ use crate::dhcp::{
 };
 use crate::net::PacketHeader;
 use crate::scenario::{HostRef, Installed, WorldPlan};
-use crate::sim::cpu::Work;
+use crate::sim::cpu::CpuWork;
 use crate::sim::kernel::Kernel;
 use crate::sim::{Death, Desk, Ear, Heard, HostId, Service, World};
 use std::collections::BTreeSet;
@@ -44,7 +44,7 @@ impl Service for Relay {
         port == SERVER_PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
         let interface = match heard.broadcast {
             false => *heard.to.ip(),
             true => desk.heard_at(heard)?.2,

@@ -9,11 +9,11 @@ use crate::dhcp::{
 };
 use crate::registry::services::dhcp::SERVICE;
 use crate::scenario::{HostRef, Installed, WorldPlan};
-use crate::sim::cpu::Work;
+use crate::sim::cpu::CpuWork;
 use crate::sim::disk::Drive;
 use crate::sim::kernel::Kernel;
 use crate::sim::{
-    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Notice, Place, Service, What, World,
+    Adapter, Death, Desk, Ear, HardwareSpec, Heard, HostNotice, Service, ServicePlace, What, World,
 };
 use redb::StorageBackend;
 use std::collections::VecDeque;
@@ -33,7 +33,7 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
         let config = config.clone();
         world.add_service(
             host.id(),
-            Box::new(Server {
+            Box::new(ServerService {
                 config,
                 is_clustered,
                 place: None,
@@ -51,10 +51,10 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
 pub(super) struct DoesNotStart;
 
 #[derive(Debug)]
-pub(super) struct Server {
+pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     is_clustered: bool,
-    place: Option<Place>,
+    place: Option<ServicePlace>,
     server: Option<DhcpServer>,
     /// Writes under way: when the disk is done with each, and its ticket.
     writes: VecDeque<(SimTime, u64)>,
@@ -62,7 +62,7 @@ pub(super) struct Server {
     broken: bool,
 }
 
-impl Server {
+impl ServerService {
     /// An administrator changes the configuration.
     pub(super) fn configure(&mut self, change: impl FnOnce(&mut DhcpConfig)) {
         change(&mut self.config);
@@ -176,7 +176,7 @@ impl Server {
     }
 }
 
-impl Service for Server {
+impl Service for ServerService {
     fn hears(&self, port: u16) -> bool {
         port == SERVER_PORT
     }
@@ -185,7 +185,7 @@ impl Service for Server {
         self.is_clustered && name == SERVICE
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
         let host = desk.host();
         if desk.shared::<Occupied>().0.contains(&host) {
             return None;
@@ -195,7 +195,7 @@ impl Service for Server {
         if !waits && (!heard.broadcast || desk.reaches_host(heard)) {
             self.served(heard, desk);
         }
-        waits.then_some(Work::Query)
+        waits.then_some(CpuWork::Query)
     }
 
     fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
@@ -229,22 +229,22 @@ impl Service for Server {
         self.place = None;
     }
 
-    fn notice(&mut self, notice: &Notice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
         match notice {
-            Notice::Run(name, Some(place)) if self.is_called(name) => {
+            HostNotice::Run(name, Some(place)) if self.is_called(name) => {
                 self.place = Some(place.clone());
                 self.start(desk);
                 let runs = self.server.is_some();
-                let news = if runs { Notice::Runs } else { Notice::Fell };
+                let news = if runs { HostNotice::Runs } else { HostNotice::Fell };
                 desk.notify(news(name.clone()));
             }
-            Notice::Halt(name, how) if self.is_called(name) => {
+            HostNotice::Halt(name, how) if self.is_called(name) => {
                 self.end(desk);
                 if let Some(place) = self.place.take() {
                     place.lease.give_up();
                 }
                 if *how == Death::ShutDown {
-                    desk.notify(Notice::Fell(name.clone()));
+                    desk.notify(HostNotice::Fell(name.clone()));
                 }
             }
             _ => {}

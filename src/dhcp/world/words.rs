@@ -3,12 +3,13 @@
 use super::checks::{Asks, Relays, Serves, place_of};
 use super::client::automatic;
 use super::relay::relay;
-use super::server::{Server, serves};
+use super::server::{ServerService, serves};
 use crate::dhcp::{
-    AddressRange, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation, ScopeConfig, Subnet,
+    AddressRange, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation, ScopeConfig,
+    ScopeSubnet,
 };
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Node, Table, Value};
+use crate::scenario::document::{Entry, Item, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::Worded;
@@ -41,8 +42,8 @@ pub(super) static HOSTS: &[Word<Installed>] = &[
     RELAY,
 ];
 
-fn is_on(dhcp: &Node) -> bool {
-    matches!(dhcp.value, Value::Table(_) | Value::Switch(true))
+fn is_on(dhcp: &Item) -> bool {
+    matches!(dhcp.value, Toml::Table(_) | Toml::Switch(true))
 }
 
 /// Whether the host of an entry gets its address by DHCP.
@@ -52,7 +53,7 @@ pub(super) fn is_client(host: &Table) -> bool {
 
 /// The addresses that the host of an entry gives out.
 pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
-    let server = host.get("dhcp_server").and_then(Node::table);
+    let server = host.get("dhcp_server").and_then(Item::table);
     let scopes = server.into_iter().flat_map(|server| server.items("scopes"));
     let ranges = scopes.filter_map(|scope| range_of(scope.table()?.text("range")?));
     ranges.map(|range| (range.first, range.last)).collect()
@@ -102,7 +103,7 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             return None;
         }
         Some(Step::new(format!("{name}: options of DHCP changed"), move |stage| {
-            let change = |server: &mut Server, _: &mut crate::sim::Desk<'_>| {
+            let change = |server: &mut ServerService, _: &mut crate::sim::Desk<'_>| {
                 server.configure(|config| {
                     for (code, value) in options.iter() {
                         config.options.set(code, value);
@@ -226,7 +227,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
 fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
     let subnet = build.subnet(table.get("subnet")?)?;
     let plan = &build.plan.subnets[subnet.index()];
-    let own = Subnet::new(plan.prefix.network(), plan.prefix.bits());
+    let own = ScopeSubnet::new(plan.prefix.network(), plan.prefix.bits());
     let range = range(build, table.get("range")?)?;
     let mut scope = ScopeConfig::new(own, range, &config.profile);
     scope.exclusions =
@@ -243,7 +244,7 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     if let Some(router) = router {
         scope.options.set_addresses(OptionCode::Router, &[router]);
     }
-    if let Some(reserved) = table.get("reserve").and_then(Node::table) {
+    if let Some(reserved) = table.get("reserve").and_then(Item::table) {
         for entry in &reserved.entries {
             let Some(&host) = build.hosts_by_name.get(&entry.key) else {
                 build.mistake(entry.key_span, format!("unknown host `{}`", entry.key));
@@ -262,7 +263,7 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     Some(scope)
 }
 
-fn range(build: &mut Build<'_>, node: &Node) -> Option<AddressRange> {
+fn range(build: &mut Build<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
     let range = range_of(text);
     if range.is_none() {

@@ -7,7 +7,7 @@ use crate::nameserver::{Effects, Scratch, Turned};
 use crate::nbt::world::{EVENTS, NbtNews};
 use crate::nbt::{NameState, NbtOutput, Resolution};
 use crate::net::{InterfaceId, PacketHeader};
-use crate::sim::{Adapter, Desk, LogEntry, NameIs, Notice, What};
+use crate::sim::{Adapter, Desk, HostNotice, LogEntry, NameIs, What};
 use crate::wins::world::WinsNews;
 use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use crate::wire::name_service::PORT;
@@ -84,7 +84,7 @@ impl Effects for Acting<'_, '_> {
                             NameState::Conflict => NameIs::Refused,
                             NameState::Released => NameIs::Gone,
                         };
-                        self.desk.notify(Notice::NameIs { number, name, state });
+                        self.desk.notify(HostNotice::NameIs { number, name, state });
                     }
                     None => {
                         for place in 0.. {

@@ -21,10 +21,10 @@ use super::{NameHost, NbtInstall};
 use crate::base::{SimTime, earliest};
 use crate::nbt::world::NbtNews;
 use crate::nbt::{NbtClient, NbtConfig, NbtInput};
-use crate::net::{InterfaceId, StreamEvent, StreamId, SubnetId};
+use crate::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::services::wins::SERVICE as WINS;
-use crate::sim::cpu::{NAME_CHANGES, Work};
-use crate::sim::{Death, Desk, Heard, Host, Life, Notice, Service};
+use crate::sim::cpu::{CpuWork, NAME_CHANGES};
+use crate::sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use crate::wire::name_service::{NodeType, PORT};
@@ -216,7 +216,7 @@ impl Service for Names {
         name == WINS && self.is_clustered()
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<Work> {
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
         let (from, to, bytes) = (heard.from, *heard.to.ip(), heard.bytes);
         if heard.to.port() == DISCOVERY_PORT {
             if !heard.broadcast || desk.reaches_host(heard) {
@@ -261,7 +261,7 @@ impl Service for Names {
         port == DISCOVERY_PORT && part.is_some_and(|part| !part.hears(at, host.address()))
     }
 
-    fn stream(&mut self, stream: StreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
+    fn stream(&mut self, stream: TcpStreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
         use StreamEvent::*;
         let Some(part) = &mut self.wins else { return };
         let stream = part.number_of(stream, event.is_last());
@@ -370,9 +370,9 @@ impl Service for Names {
         }
     }
 
-    fn notice(&mut self, notice: &Notice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
         match *notice {
-            Notice::AddressUp { number, interface, has_names } => {
+            HostNotice::AddressUp { number, interface, has_names } => {
                 // No two clients of a host begin with the same transaction ids.
                 let ids =
                     (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
@@ -382,21 +382,21 @@ impl Service for Names {
                 self.further.push(Further { number, interface, host: NameHost::new(netbt) });
                 self.tell_netbt(At::Further(self.further.len() - 1), NbtInput::Boot, desk);
             }
-            Notice::AddressDown { number, .. } => {
+            HostNotice::AddressDown { number, .. } => {
                 let Some(place) = self.place_of(number) else { return };
                 // Names that are still there are not released.
                 let gone = self.further.remove(place);
                 listen(&gone.host, desk.place_of(gone.interface).1, false, desk);
             }
-            Notice::Name { number, name, wanted } => {
+            HostNotice::Name { number, name, wanted } => {
                 let Some(place) = self.place_of(number) else { return };
                 let input = match wanted {
-                    true => NbtInput::AddName { name, kind: crate::nbt::NameKind::Unique },
+                    true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
                     false => NbtInput::RemoveName { name },
                 };
                 self.tell_netbt(At::Further(place), input, desk);
             }
-            Notice::Network { ref name_servers, node_type } => {
+            HostNotice::Network { ref name_servers, node_type } => {
                 self.learnt = Some(Box::new((name_servers.clone(), node_type)));
                 let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };
                 let (servers, from) = (self.servers(&install.servers), netbt.current_server());
@@ -411,10 +411,10 @@ impl Service for Names {
                     desk.tell_news(NbtNews::ServerSwitched { from, to });
                 }
             }
-            Notice::Run(ref name, Some(ref place)) if self.is_called(name) => {
+            HostNotice::Run(ref name, Some(ref place)) if self.is_called(name) => {
                 self.run_wins(place.clone(), desk);
             }
-            Notice::Halt(ref name, how) if self.is_called(name) => self.halt_wins(how, desk),
+            HostNotice::Halt(ref name, how) if self.is_called(name) => self.halt_wins(how, desk),
             _ => {}
         }
     }

@@ -1,8 +1,8 @@
 //! Whom a broadcast to the ports of names concerns: those who hold its name.
 
-use crate::nbt::NameKind;
+use crate::nbt::NameUse;
 use crate::net::SubnetId;
-use crate::sim::{Concerns, Desk, Ear, World};
+use crate::sim::{Addressees, Desk, Ear, World};
 use crate::wire::NetbiosName;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use crate::wire::name_service::{PORT, peek_is_of_member, peek_name};
@@ -13,7 +13,7 @@ const SERVERS: [u8; 16] = [0; 16];
 /// Tells a world how the ports of names are read.
 pub fn open_ports(world: &mut World) {
     world.open_port(PORT, about);
-    world.open_port(DISCOVERY_PORT, |_| Concerns::All(SERVERS));
+    world.open_port(DISCOVERY_PORT, |_| Addressees::All(SERVERS));
 }
 
 /// A host listens for a name on a subnet, or does not any more.
@@ -21,13 +21,13 @@ pub(super) fn listen(
     desk: &mut Desk<'_>,
     on: SubnetId,
     name: &NetbiosName,
-    kind: NameKind,
+    kind: NameUse,
     listens: bool,
 ) {
     let ear = match kind {
         _ if !listens => Ear::Deaf,
-        NameKind::Group => Ear::Member,
-        NameKind::Unique => Ear::Alone,
+        NameUse::Group => Ear::Member,
+        NameUse::Unique => Ear::Alone,
     };
     desk.listen(on, PORT, *name.as_bytes(), ear);
 }
@@ -38,11 +38,11 @@ pub(super) fn listen_for_servers(desk: &mut Desk<'_>, on: SubnetId, listens: boo
 }
 
 /// A message of the name service is about a name.
-fn about(payload: &[u8]) -> Concerns {
+fn about(payload: &[u8]) -> Addressees {
     match peek_name(payload) {
         // Members let others come and go (RFC 1002 5.1.1.5).
-        Some(name) if peek_is_of_member(payload) => Concerns::Alone(*name.as_bytes()),
-        Some(name) => Concerns::All(*name.as_bytes()),
-        None => Concerns::Nobody,
+        Some(name) if peek_is_of_member(payload) => Addressees::Alone(*name.as_bytes()),
+        Some(name) => Addressees::All(*name.as_bytes()),
+        None => Addressees::Nobody,
     }
 }

@@ -7,10 +7,10 @@
 use super::{At, Names, ports};
 use crate::base::SimTime;
 use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
-use crate::net::StreamId as TcpStreamId;
+use crate::net::TcpStreamId;
 use crate::registry::services::wins::{SERVICE as WINS, WinsSettings};
 use crate::sim::disk::Drive;
-use crate::sim::{Adapter, Death, Desk, LogEntry, Notice, Place, What};
+use crate::sim::{Adapter, Death, Desk, HostNotice, LogEntry, ServicePlace, What};
 use crate::wins::world::{RecordLook, WinsNews};
 use crate::wins::{
     About, CommitMode, Observation, StreamId, WinsConfig, WinsEvent, WinsInput, WinsProfile,
@@ -42,7 +42,7 @@ pub(super) struct WinsPart {
     pub(super) store: Option<WinsStore>,
     pub(super) stopped: Option<ServiceStop>,
     /// Where it runs, if it is a cluster's and this is its owner.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<ServicePlace>,
     /// When the disk is done with the commit under way, when the next one begins, and when a service that
     /// starts late starts.
     written_at: SimTime,
@@ -337,7 +337,7 @@ impl Names {
         let Some(part) = &mut self.wins else { return };
         part.stopped = Some(why);
         if part.place.is_some() {
-            desk.notify(Notice::Fell(WINS.into()));
+            desk.notify(HostNotice::Fell(WINS.into()));
         }
     }
 
@@ -359,13 +359,13 @@ impl Names {
     }
 
     /// A cluster runs its server here.
-    pub(super) fn run_wins(&mut self, place: Place, desk: &mut Desk<'_>) {
+    pub(super) fn run_wins(&mut self, place: ServicePlace, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
         part.place = Some(place);
         self.start_wins(desk);
         desk.notify(match self.wins().is_some() {
-            true => Notice::Runs(WINS.into()),
-            false => Notice::Fell(WINS.into()),
+            true => HostNotice::Runs(WINS.into()),
+            false => HostNotice::Fell(WINS.into()),
         });
     }
 
@@ -373,7 +373,7 @@ impl Names {
     pub(super) fn halt_wins(&mut self, how: Death, desk: &mut Desk<'_>) {
         if how == Death::ShutDown {
             self.stop_wins(desk);
-            desk.notify(Notice::Fell(WINS.into()));
+            desk.notify(HostNotice::Fell(WINS.into()));
         } else if self.wins().is_some() {
             // Nothing more reaches its database.
             if let Some(part) = &self.wins {

@@ -53,13 +53,13 @@ fn each_state_answers_as_the_table_says() {
     assert_eq!(reactions(&mut rig, "CORP#1E", false), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", true), [None, YES, YES]);
     assert_eq!(reactions(&mut rig, "NOBODY", false), [None, None, NO]);
-    rig.input(NbtInput::AddName { name: name("*STAR"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("*STAR"), kind: NameUse::Unique });
     assert_eq!(reactions(&mut rig, "*STAR", false), [None, YES, YES]);
     let index = rig.client.find(&name("DESK-1")).unwrap();
     rig.client.lose_name(index, 4319, OTHER, &mut Outbox::default());
     assert_eq!(reactions(&mut rig, "DESK-1", false), [None, None, NO]);
     rig.set(PRIMARY, Does::Nothing);
-    rig.input(NbtInput::AddName { name: name("NEW"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("NEW"), kind: NameUse::Unique });
     assert_eq!(reactions(&mut rig, "NEW", false), [None, None, NO]);
 }
 

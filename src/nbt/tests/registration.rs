@@ -21,7 +21,7 @@ fn booted(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> 
 /// A host with one name, claimed at zero.
 fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
     let mut rig = Rig::bare(profile, node, servers);
-    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
     rig
 }
 
@@ -115,7 +115,7 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
 fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
     rig.set(PRIMARY, Does::Nothing);
-    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
     rig.run(at(6_750));
     assert_eq!(rig.state(name("LATE")), BY_BROADCAST);
     assert_eq!(rig.client.next_deadline(), Some(at(6_750 + 10 * MINUTE)));
@@ -181,7 +181,7 @@ fn a_time_to_live_has_a_floor_and_the_lowest_rules() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, Does::Grants(10))]);
     assert_eq!(rig.client.next_deadline(), Some(at(150_000)));
     rig.set(PRIMARY, FINE);
-    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
     rig.run(at(150_000));
     assert_eq!(rig.about(name("LATE"), Opcode::Refresh).len(), 1, "ruled by the other's");
     assert_eq!(rig.client.next_deadline(), Some(at(150_000 + HALF_TTL)));
@@ -345,7 +345,7 @@ fn another_node_type_registers_all_names_anew() {
 #[test]
 fn names_are_counted_and_users_come_and_go() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameKind::Unique });
+    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
     rig.input(NbtInput::RemoveName { name: name("FILES") });
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     rig.input(NbtInput::RemoveName { name: name("FILES") });
@@ -400,7 +400,7 @@ fn one_failed_name_has_all_names_refreshed_every_ten_minutes() {
     let refreshes = |pack| {
         let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, &[(PRIMARY, FINE)]);
         rig.set(PRIMARY, Does::Refuses);
-        rig.input(NbtInput::AddName { name: name("TAKEN"), kind: NameKind::Unique });
+        rig.input(NbtInput::AddName { name: name("TAKEN"), kind: NameUse::Unique });
         rig.set(PRIMARY, FINE);
         rig.run(at(35 * MINUTE));
         assert_eq!(rig.state(name("TAKEN")), Some(NameState::Conflict));
@@ -429,7 +429,7 @@ fn a_normal_refresh_changes_servers_before_sp3() {
 fn the_server_service_comes_back_without_its_name_in_nt351() {
     let comes_back = |profile| {
         let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, FINE)]);
-        let (files, kind) = (name("FILES#20"), NameKind::Unique);
+        let (files, kind) = (name("FILES#20"), NameUse::Unique);
         rig.input(NbtInput::AddName { name: files, kind });
         rig.input(NbtInput::RemoveName { name: files });
         rig.run(at(MINUTE));

@@ -5,7 +5,7 @@ use super::has_all_names;
 use super::witness::NbtWitness;
 use super::words::{ASKED_NAME, WHO_ASKS};
 use crate::base::{Odds, SimDuration};
-use crate::measure::lookups::Answer;
+use crate::measure::lookups::LookupResult;
 use crate::nbt::NameState;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
@@ -35,7 +35,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("{} resolve {name} to {right}", build.words().hosts(&hosts));
             Some(by_lookups(says, hosts, Some(name), move |ended| match address {
                 Some(address) => ended.found.first() == Some(&address),
-                None => ended.lookup.answer == Answer::Right,
+                None => ended.lookup.answer == LookupResult::Right,
             }))
         },
     ),
@@ -58,8 +58,9 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 window,
                 // Where whoever holds the name is down, nobody could have succeeded.
                 counts: |answer| {
-                    let counts = !matches!(answer, Answer::Ghost | Answer::RightlyAbsent);
-                    (answer == Answer::Right, counts)
+                    let counts =
+                        !matches!(answer, LookupResult::Ghost | LookupResult::RightlyAbsent);
+                    (answer == LookupResult::Right, counts)
                 },
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
@@ -87,7 +88,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
         "The server still remembers where the machine was last week.",
         |build, table| {
-            let limited = |answer| (matches!(answer, Answer::Stale | Answer::Ghost), true);
+            let limited =
+                |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
             answers(build, table, "are out of date", limited)
         },
     ),
@@ -95,7 +97,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         key("wrong_answers", Table(&ANSWERS), "Answers with an address never right."),
         "Somebody is sent to a machine that never had this name.",
         |build, table| {
-            let limited = |answer| (answer == Answer::Wrong, true);
+            let limited = |answer| (answer == LookupResult::Wrong, true);
             answers(build, table, "were never right", limited)
         },
     ),
@@ -290,7 +292,7 @@ fn answers(
     build: &mut Build<'_>,
     table: &Table,
     are: &str,
-    counts: fn(Answer) -> (bool, bool),
+    counts: fn(LookupResult) -> (bool, bool),
 ) -> Option<Condition> {
     let hosts = build.askers(table);
     let at_most = match table.count("at_most") {

@@ -2,9 +2,9 @@
 
 use super::plan::{DomainRef, MoreNames, NbtPlan};
 use super::promised::LookupTarget;
-use crate::nbt::{NameKind, Role};
+use crate::nbt::{NameUse, Role};
 use crate::scenario::amounts::plural;
-use crate::scenario::{HostRef, Row, Words, WorldPlan, changes};
+use crate::scenario::{Cells, HostRef, Words, WorldPlan, changes};
 
 impl Words<'_> {
     pub(crate) fn targets(&self, targets: &[LookupTarget]) -> String {
@@ -23,7 +23,7 @@ impl Words<'_> {
 }
 
 /// One row for each domain.
-pub(crate) fn domains(plan: &WorldPlan) -> Vec<Row> {
+pub(crate) fn domains(plan: &WorldPlan) -> Vec<Cells> {
     let rows = (0..).map(DomainRef).zip(plan.domains());
     rows.map(|(place, domain)| {
         let what = if domain.workgroup { "workgroup" } else { "domain" };
@@ -70,7 +70,7 @@ pub(crate) fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Opti
     let more: &MoreNames = words.plan.parts.of().get(host.index())?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
     for (name, kind) in &more.extra {
-        names.push(format!("{}{name}", if *kind == NameKind::Group { "group " } else { "" }));
+        names.push(format!("{}{name}", if *kind == NameUse::Group { "group " } else { "" }));
     }
     if names.is_empty() {
         return None;

@@ -1,7 +1,7 @@
 //! NetBT in a plan: domains, how the clients of an entry are set up, and the names of each host.
 
 use crate::base::index_type;
-use crate::nbt::{Identity, NameKind, NbtProfile, Role};
+use crate::nbt::{Identity, NameUse, NbtProfile, Role};
 use crate::scenario::{Changed, HostRef, WorldPlan};
 use crate::wire::name_service::NodeType;
 use crate::wire::{NameError, NetbiosName};
@@ -64,7 +64,7 @@ pub struct MoreNames {
     /// Who logs on at boot: the name registered with suffix 03.
     pub user: Option<NetbiosName>,
     /// Those of further services.
-    pub extra: Vec<(NetbiosName, NameKind)>,
+    pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
 impl WorldPlan {

@@ -7,7 +7,7 @@
 use crate::base::SimTime;
 use crate::cluster::ResourceId;
 use crate::cluster::world::plan::ClusterRef;
-use crate::nbt::NameKind;
+use crate::nbt::NameUse;
 use crate::scenario::{Boot, Boots, HostRef, Plan};
 use crate::wire::NetbiosName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -124,7 +124,7 @@ impl Plan {
             }
             let names = self.identity(host).map(|identity| identity.startup_names());
             for own in names.into_iter().flatten() {
-                tell(own.name, own.kind == NameKind::Group, Ok(host));
+                tell(own.name, own.kind == NameUse::Group, Ok(host));
             }
         }
         for server in self.wins_servers() {

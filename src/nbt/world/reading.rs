@@ -3,12 +3,12 @@
 use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, PlainNbt};
 use super::words::PARAMETERS;
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
-use crate::nbt::{NameKind, NbtProfile, Role};
+use crate::nbt::{NameUse, NbtProfile, Role};
 use crate::registry::Value;
 use crate::registry::services::netbt;
 use crate::registry::services::netbt::{NetBtParameters, NetBtSettings};
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::parameters::set_parameters;
 use crate::scenario::{
     Build, Changed, HostProfile, HostRef, STAYS, SaidIn, Values, in_capitals, known_key, values,
@@ -20,14 +20,14 @@ use std::net::Ipv4Addr;
 impl Build<'_> {
     pub(crate) fn domains(&mut self) {
         for entry in self.named("domain") {
-            let netbios = in_capitals(entry.node.or_key("name").and_then(Node::text).unwrap_or(""));
+            let netbios = in_capitals(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
             let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
             self.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
         }
     }
 
     /// The domain a value names.
-    pub(crate) fn domain(&mut self, node: &Node) -> Option<DomainRef> {
+    pub(crate) fn domain(&mut self, node: &Item) -> Option<DomainRef> {
         let names = Vec::from_iter(self.plan.domains().iter().map(|domain| domain.name.clone()));
         let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
         self.one_of(node, "domain", &names, none).map(DomainRef)
@@ -39,7 +39,7 @@ impl Build<'_> {
             let fresh = fresh_client(self.plan.group_of(host).profile, table.text("profile"));
             self.plan.set_part_of_group(host, fresh);
         }
-        let mut name = |node: &Node, suffix| {
+        let mut name = |node: &Item, suffix| {
             // An empty one has been reported.
             let text =
                 Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
@@ -48,7 +48,7 @@ impl Build<'_> {
         };
         let user = table.get("user").and_then(|node| name(node, Suffix::MESSENGER));
         let mut extra = Vec::new();
-        for (key, kind) in [("names", NameKind::Unique), ("group_names", NameKind::Group)] {
+        for (key, kind) in [("names", NameUse::Unique), ("group_names", NameUse::Group)] {
             let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
             extra.extend(names.map(|name| (name, kind)));
         }

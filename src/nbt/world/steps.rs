@@ -2,7 +2,7 @@
 
 use super::lookups::LOOKUP;
 use super::promised::{Given, GivenUp};
-use crate::nbt::{NameKind, NbtInput};
+use crate::nbt::{NameUse, NbtInput};
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
@@ -39,7 +39,7 @@ pub static STEPS: &[Word<Step>] = &[
             let group = table.is_on("group");
             let what = if group { "group " } else { "" };
             let says = format!("{} registers {what}{name}", build.words().host(host));
-            let kind = if group { NameKind::Group } else { NameKind::Unique };
+            let kind = if group { NameUse::Group } else { NameUse::Unique };
             let step = Step::at_each(&[host], says, mute, move |host, stage| {
                 let input = NbtInput::AddName { name, kind };
                 stage.world.ask(host.id(), input, stage.sched);

@@ -2,7 +2,7 @@
 
 use super::promised::{Holders, LookupTarget};
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Node, Span};
+use crate::scenario::document::{Item, Span};
 use crate::scenario::{Build, HostRef};
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ impl Build<'_> {
     }
 
     /// The one name a value stands for, of which only the holders are looked at.
-    pub(crate) fn held_name(&mut self, node: &Node) -> Option<NetbiosName> {
+    pub(crate) fn held_name(&mut self, node: &Item) -> Option<NetbiosName> {
         let targets = self.targets_of(node.text()?, node.span);
         let target = self.only_one(targets, node.span)?;
         if target.resource.is_none() {
@@ -160,7 +160,7 @@ impl Build<'_> {
     }
 
     /// Exactly one name.
-    pub(crate) fn lookup_target(&mut self, node: &Node) -> Option<LookupTarget> {
+    pub(crate) fn lookup_target(&mut self, node: &Item) -> Option<LookupTarget> {
         let targets = self.lookup_targets(node.text()?, node.span);
         self.only_one(targets, node.span)
     }

@@ -18,7 +18,7 @@ use crate::cluster::ResourceState;
 use crate::cluster::world::ClusterWorld;
 use crate::cluster::world::now::{address_of, state_of};
 use crate::cluster::world::plan::ClusterRef;
-use crate::measure::lookups::Answer;
+use crate::measure::lookups::LookupResult;
 use crate::nbt::{NameState, OwnSubnet, choose_address};
 use crate::net::SubnetId;
 use crate::scenario::{Boot, HostRef, Plan};
@@ -109,7 +109,7 @@ impl NameTruth {
         found: &[Ipv4Addr],
         now: SimTime,
         world: &World,
-    ) -> Answer {
+    ) -> LookupResult {
         let used = self.used(client, found, now, world);
         if !is_one_machines(target) || self.place(&target.name).is_some() {
             let subnet = world.host(HostId(client.0)).subnet();
@@ -132,15 +132,15 @@ impl NameTruth {
             (None, None) => false,
         };
         match (is_up, used) {
-            (true, None) => Answer::Failed,
-            (true, Some(used)) if leads(used) => Answer::Right,
+            (true, None) => LookupResult::Failed,
+            (true, Some(used)) if leads(used) => LookupResult::Right,
             (true, Some(used)) => {
                 let past = target.host.and_then(|host| self.past.get(&host.0));
                 let had = past.is_some_and(|past| past.contains(&used));
-                if had { Answer::Stale } else { Answer::Wrong }
+                if had { LookupResult::Stale } else { LookupResult::Wrong }
             }
-            (false, None) => Answer::RightlyAbsent,
-            (false, Some(_)) => Answer::Ghost,
+            (false, None) => LookupResult::RightlyAbsent,
+            (false, Some(_)) => LookupResult::Ghost,
         }
     }
 
@@ -180,14 +180,14 @@ impl NameTruth {
     }
 
     /// How the look-up of a name came out that belongs to no computer.
-    fn of_name(&self, asked: &Inquiry<'_>) -> Answer {
+    fn of_name(&self, asked: &Inquiry<'_>) -> LookupResult {
         let nobody = Holders::default();
         let holders = self.place(asked.name).map_or(&nobody, |place| &self.named[place].1);
         let provided = holders.is_provided(asked.name);
         // Who wants any member of a group goes through the list.
         let tried = if provided { asked.found } else { asked.used.as_slice() };
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
-            return Answer::Right;
+            return LookupResult::Right;
         }
         let expected = provided || holders.is_nobody() || somebody_holds(holders, asked);
         let had = |address: &Ipv4Addr| {
@@ -198,11 +198,11 @@ impl NameTruth {
                 || holders.addresses.iter().any(|(own, ..)| own == address)
         };
         match (expected, &asked.used) {
-            (true, None) => Answer::Failed,
-            (true, Some(used)) if had(used) => Answer::Stale,
-            (true, Some(_)) => Answer::Wrong,
-            (false, None) => Answer::RightlyAbsent,
-            (false, Some(_)) => Answer::Ghost,
+            (true, None) => LookupResult::Failed,
+            (true, Some(used)) if had(used) => LookupResult::Stale,
+            (true, Some(_)) => LookupResult::Wrong,
+            (false, None) => LookupResult::RightlyAbsent,
+            (false, Some(_)) => LookupResult::Ghost,
         }
     }
 }

@@ -8,7 +8,7 @@ use super::truth::NameTruth;
 use crate::base::SimTime;
 use crate::measure::ExpectationResult;
 use crate::measure::lookups::Lookup;
-use crate::nbt::{NameKind, NameState, NbtClient};
+use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::scenario::{Audience, Ended, HostRef, Plan, Witness};
 use crate::sim::{Happening, What, World};
 use crate::wins::world::now::wins_at;
@@ -112,7 +112,7 @@ impl NbtWitness {
             }
             NbtNews::Name(name, NameState::Registered { .. }) => {
                 let Some(nbt) = world.host(host.id()).nbt() else { return };
-                if nbt.owned_names().any(|own| own.name == name && own.kind == NameKind::Unique) {
+                if nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique) {
                     self.held.hold(host, name);
                     self.look_at(&name, world, out);
                 }

@@ -4,7 +4,7 @@
 //! that one timeout repairs a whole lost window. Our stacks take what comes at once and so always offer
 //! their full window; a peer's window of zero is taken as one byte.
 
-use super::{StreamEvent, StreamId, StreamOutput, TcpConfig, TcpSegment};
+use super::{StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStreamId};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::net::packet::PacketHeader;
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +17,7 @@ const PSH: u8 = TcpSegment::PSH;
 const ACK: u8 = TcpSegment::ACK;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum State {
+pub(super) enum TcpState {
     /// Our SYN is out.
     SynSent,
     /// Our SYN was refused; it is repeated soon.
@@ -33,18 +33,18 @@ pub(super) enum State {
 /// Whether a connection lives on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[must_use]
-pub(super) enum Fate {
+pub(super) enum ConnectionFate {
     Alive,
     Gone,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Connection {
-    pub(super) id: StreamId,
+    pub(super) id: TcpStreamId,
     config: TcpConfig,
     pub(super) local: SocketAddrV4,
     pub(super) remote: SocketAddrV4,
-    pub(super) state: State,
+    pub(super) state: TcpState,
     /// Our user closed it: nothing more is told.
     pub(super) user_closed: bool,
     /// Bytes from `send_unacked` on.
@@ -87,7 +87,7 @@ fn before(a: u32, b: u32) -> bool {
 
 impl Connection {
     pub(super) fn new(
-        id: StreamId,
+        id: TcpStreamId,
         local: SocketAddrV4,
         remote: SocketAddrV4,
         first_sequence: u32,
@@ -98,7 +98,7 @@ impl Connection {
             config,
             local,
             remote,
-            state: State::SynSent,
+            state: TcpState::SynSent,
             user_closed: false,
             buffer: VecDeque::new(),
             send_unacked: first_sequence,
@@ -132,14 +132,14 @@ impl Connection {
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
     ) {
-        self.state = State::SynReceived;
+        self.state = TcpState::SynReceived;
         self.receive_next = syn.sequence.wrapping_add(1);
         self.peer_window = u32::from(syn.window).max(1);
         self.send_syn(now, out);
     }
 
     pub(super) fn is_open(&self) -> bool {
-        !self.closing && !self.user_closed && self.state != State::TimeWait
+        !self.closing && !self.user_closed && self.state != TcpState::TimeWait
     }
 
     pub(super) fn buffered(&self) -> usize {
@@ -153,22 +153,22 @@ impl Connection {
     }
 
     /// Sends what is buffered, then a FIN.
-    pub(super) fn close(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
+    pub(super) fn close(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> ConnectionFate {
         if self.peer_closed {
-            return Fate::Alive; // Our side is closing already.
+            return ConnectionFate::Alive; // Our side is closing already.
         }
         self.user_closed = true;
-        if matches!(self.state, State::SynSent | State::Refused) {
-            return Fate::Gone;
+        if matches!(self.state, TcpState::SynSent | TcpState::Refused) {
+            return ConnectionFate::Gone;
         }
         self.closing = true;
         self.flush(now, out);
-        Fate::Alive
+        ConnectionFate::Alive
     }
 
     /// Tells the peer that all is off.
     pub(super) fn abort(&mut self, out: &mut Outbox<StreamOutput>) {
-        if matches!(self.state, State::Open | State::SynReceived) {
+        if matches!(self.state, TcpState::Open | TcpState::SynReceived) {
             self.emit(RST | ACK, self.send_next, 0, out);
         }
     }
@@ -177,13 +177,17 @@ impl Connection {
         [self.retransmit_at, self.ack_at, self.wait_until].into_iter().flatten().min()
     }
 
-    pub(super) fn on_deadline(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
+    pub(super) fn on_deadline(
+        &mut self,
+        now: SimTime,
+        out: &mut Outbox<StreamOutput>,
+    ) -> ConnectionFate {
         if self.wait_until.is_some_and(|at| at <= now) {
             self.wait_until = None;
-            if self.state != State::Refused {
-                return Fate::Gone;
+            if self.state != TcpState::Refused {
+                return ConnectionFate::Gone;
             }
-            self.state = State::SynSent;
+            self.state = TcpState::SynSent;
             self.send_syn(now, out);
         }
         if self.ack_at.is_some_and(|at| at <= now) {
@@ -192,7 +196,7 @@ impl Connection {
         if self.retransmit_at.is_some_and(|at| at <= now) {
             return self.retransmit(now, out);
         }
-        Fate::Alive
+        ConnectionFate::Alive
     }
 
     /// Takes a segment that belongs to this connection.
@@ -202,16 +206,16 @@ impl Connection {
         payload: &[u8],
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
-    ) -> Fate {
+    ) -> ConnectionFate {
         match self.state {
-            State::SynSent => return self.handle_syn_sent(segment, now, out),
-            State::Refused => return Fate::Alive,
-            State::SynReceived if segment.has(SYN) && !segment.has(ACK) => {
+            TcpState::SynSent => return self.handle_syn_sent(segment, now, out),
+            TcpState::Refused => return ConnectionFate::Alive,
+            TcpState::SynReceived if segment.has(SYN) && !segment.has(ACK) => {
                 if segment.sequence.wrapping_add(1) == self.receive_next {
                     // Our answer was lost.
                     self.emit(SYN | ACK, self.send_unacked, 0, out);
                 }
-                return Fate::Alive;
+                return ConnectionFate::Alive;
             }
             _ => {}
         }
@@ -219,21 +223,21 @@ impl Connection {
         if segment.has(RST) {
             // Only a reset inside the window counts (RFC 793 page 37).
             if !(0..=i32::from(self.config.window.min(i16::MAX as u16))).contains(&ahead) {
-                return Fate::Alive;
+                return ConnectionFate::Alive;
             }
-            if self.state == State::Open {
+            if self.state == TcpState::Open {
                 self.tell(StreamEvent::Reset, out);
             }
-            return Fate::Gone;
+            return ConnectionFate::Gone;
         }
         if segment.has(SYN) || !segment.has(ACK) {
             // Somebody starts anew under the same ports: our answer makes him reset this connection.
             self.emit(ACK, self.send_next, 0, out);
-            return Fate::Alive;
+            return ConnectionFate::Alive;
         }
-        if self.state == State::SynReceived {
+        if self.state == TcpState::SynReceived {
             if segment.acknowledgement != self.send_max {
-                return Fate::Alive;
+                return ConnectionFate::Alive;
             }
             self.opened(segment, now);
             self.tell(StreamEvent::Opened(self.remote, self.local.port()), out);
@@ -253,21 +257,21 @@ impl Connection {
         segment: &TcpSegment,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
-    ) -> Fate {
+    ) -> ConnectionFate {
         if segment.has(ACK) && segment.acknowledgement != self.send_max {
             // The peer still holds an old connection under these ports: make it forget.
             if !segment.has(RST) {
                 self.emit(RST, segment.acknowledgement, 0, out);
             }
-            return Fate::Alive;
+            return ConnectionFate::Alive;
         }
         if segment.has(RST) && segment.has(ACK) {
             if self.retries >= self.config.connect_retransmissions {
                 self.tell(StreamEvent::Refused, out);
-                return Fate::Gone;
+                return ConnectionFate::Gone;
             }
             self.retries += 1;
-            self.state = State::Refused;
+            self.state = TcpState::Refused;
             self.retransmit_at = None;
             self.timing = None;
             self.wait_until = Some(now + self.config.refused_retry);
@@ -281,12 +285,12 @@ impl Connection {
                 self.emit(ACK, self.send_next, 0, out);
             }
         }
-        Fate::Alive
+        ConnectionFate::Alive
     }
 
     /// Our SYN is acknowledged.
     fn opened(&mut self, segment: &TcpSegment, now: SimTime) {
-        self.state = State::Open;
+        self.state = TcpState::Open;
         self.measure(segment.acknowledgement, now);
         self.send_unacked = self.send_max;
         self.send_next = self.send_max;
@@ -405,25 +409,25 @@ impl Connection {
     }
 
     /// Both sides closed: whoever closed first waits for late segments, the other is gone.
-    fn finish(&mut self, now: SimTime) -> Fate {
-        if self.state == State::Open && self.fin_acked {
+    fn finish(&mut self, now: SimTime) -> ConnectionFate {
+        if self.state == TcpState::Open && self.fin_acked {
             if self.peer_closed && !self.user_closed {
-                return Fate::Gone;
+                return ConnectionFate::Gone;
             }
             if self.peer_closed {
-                self.state = State::TimeWait;
+                self.state = TcpState::TimeWait;
                 self.wait_until = Some(now + self.config.time_wait);
             } else {
                 // The peer may never close: NT forgets such a connection after the same time.
                 self.wait_until.get_or_insert(now + self.config.time_wait);
             }
         }
-        Fate::Alive
+        ConnectionFate::Alive
     }
 
     /// Opens it with a SYN, or answers one.
     pub(super) fn send_syn(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
-        let flags = if self.state == State::SynReceived { SYN | ACK } else { SYN };
+        let flags = if self.state == TcpState::SynReceived { SYN | ACK } else { SYN };
         self.emit(flags, self.send_unacked, 0, out);
         self.send_next = self.send_unacked.wrapping_add(1);
         self.send_max = self.send_next;
@@ -433,7 +437,7 @@ impl Connection {
 
     /// Sends what the window allows, then the FIN.
     fn flush(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
-        if self.state != State::Open {
+        if self.state != TcpState::Open {
             return;
         }
         let window = self.peer_window.min(u32::from(self.config.window)) as usize;
@@ -468,15 +472,15 @@ impl Connection {
         }
     }
 
-    fn retransmit(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> Fate {
-        let is_opening = matches!(self.state, State::SynSent | State::SynReceived);
+    fn retransmit(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> ConnectionFate {
+        let is_opening = matches!(self.state, TcpState::SynSent | TcpState::SynReceived);
         let TcpConfig { connect_retransmissions, data_retransmissions, .. } = self.config;
         let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
         if self.retries >= limit {
-            if self.state != State::SynReceived {
+            if self.state != TcpState::SynReceived {
                 self.tell(StreamEvent::TimedOut, out);
             }
-            return Fate::Gone;
+            return ConnectionFate::Gone;
         }
         self.retries += 1;
         self.rto = (self.rto * 2).min(self.config.rto_max);
@@ -489,7 +493,7 @@ impl Connection {
             self.send_first(out);
             self.retransmit_at = Some(now + self.rto);
         }
-        Fate::Alive
+        ConnectionFate::Alive
     }
 
     /// Repeats the first unacknowledged segment.

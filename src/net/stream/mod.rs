@@ -13,7 +13,7 @@ mod connection;
 
 use super::packet::{PacketHeader, Transport};
 use crate::base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
-use connection::{Connection, Fate};
+use connection::{Connection, ConnectionFate};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
@@ -33,7 +33,7 @@ pub struct TcpSegment {
 
 /// A stream of one stack. Numbers are not used again.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct StreamId(pub u32);
+pub struct TcpStreamId(pub u32);
 
 /// The parameters of a stack. Names in the registry below `Tcpip\Parameters` (Q120642, Q170359).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -78,7 +78,7 @@ pub enum StreamOutput {
         payload: ByteRange,
     },
     /// Tell the stream's user this.
-    Event(StreamId, StreamEvent),
+    Event(TcpStreamId, StreamEvent),
 }
 
 /// What happens to a stream. After `Refused`, `Closed`, `Reset` and `TimedOut` its number means nothing.
@@ -131,12 +131,12 @@ pub enum StreamError {
 pub struct TcpStack {
     config: TcpConfig,
     listening: BTreeSet<u16>,
-    connections: BTreeMap<StreamId, Connection>,
+    connections: BTreeMap<TcpStreamId, Connection>,
     /// Streams by their two ends, ours first.
-    by_ends: BTreeMap<(SocketAddrV4, SocketAddrV4), StreamId>,
+    by_ends: BTreeMap<(SocketAddrV4, SocketAddrV4), TcpStreamId>,
     /// When each stream next wants to act, in order and by stream.
-    due: BTreeSet<(SimTime, StreamId)>,
-    due_at: BTreeMap<StreamId, SimTime>,
+    due: BTreeSet<(SimTime, TcpStreamId)>,
+    due_at: BTreeMap<TcpStreamId, SimTime>,
     next_id: u32,
     next_port: u16,
 }
@@ -240,7 +240,7 @@ impl TcpStack {
         remote: SocketAddrV4,
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
-    ) -> Result<StreamId, StreamError> {
+    ) -> Result<TcpStreamId, StreamError> {
         if self.connections.len() >= self.config.streams_max {
             return Err(StreamError::TooManyStreams(self.config.streams_max));
         }
@@ -261,7 +261,7 @@ impl TcpStack {
     /// Fails if the stream is not open or its buffer is full.
     pub fn send(
         &mut self,
-        stream: StreamId,
+        stream: TcpStreamId,
         bytes: &[u8],
         now: SimTime,
         out: &mut Outbox<StreamOutput>,
@@ -278,9 +278,9 @@ impl TcpStack {
     }
 
     /// Closes a stream after what is buffered. Nothing more is told about it.
-    pub fn close(&mut self, stream: StreamId, now: SimTime, out: &mut Outbox<StreamOutput>) {
+    pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream)
-            && connection.close(now, out) == Fate::Gone
+            && connection.close(now, out) == ConnectionFate::Gone
         {
             self.forget(stream);
         }
@@ -288,21 +288,21 @@ impl TcpStack {
     }
 
     /// Resets a stream: the peer is told, buffered bytes are lost.
-    pub fn abort(&mut self, stream: StreamId, out: &mut Outbox<StreamOutput>) {
+    pub fn abort(&mut self, stream: TcpStreamId, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream) {
             connection.abort(out);
             self.forget(stream);
         }
     }
 
-    fn forget(&mut self, id: StreamId) {
+    fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
             self.by_ends.remove(&(gone.local, gone.remote));
             self.note(id);
         }
     }
 
-    fn insert(&mut self, connection: Connection) -> StreamId {
+    fn insert(&mut self, connection: Connection) -> TcpStreamId {
         let id = connection.id;
         self.by_ends.insert((connection.local, connection.remote), id);
         self.connections.insert(id, connection);
@@ -312,7 +312,7 @@ impl TcpStack {
 
     /// Notes when a stream that was touched next wants to act, if it is still there. Streams that are over
     /// stay for minutes: nobody looks through all of them for each segment.
-    fn note(&mut self, id: StreamId) {
+    fn note(&mut self, id: TcpStreamId) {
         let next = self.connections.get(&id).and_then(Connection::next_deadline);
         let old = match next {
             Some(at) => self.due_at.insert(id, at),
@@ -343,10 +343,10 @@ impl TcpStack {
         if let Some(id) = found
             && let Some(connection) = self.connections.get_mut(&id)
         {
-            let reborn = connection.state == connection::State::TimeWait && is_syn;
+            let reborn = connection.state == connection::TcpState::TimeWait && is_syn;
             if !reborn {
                 let fate = connection.handle(&segment, payload, now, out);
-                if fate == Fate::Gone {
+                if fate == ConnectionFate::Gone {
                     self.forget(id);
                 }
                 return self.note(id);
@@ -368,7 +368,7 @@ impl TcpStack {
     }
 
     fn make(&mut self, local: SocketAddrV4, remote: SocketAddrV4, now: SimTime) -> Connection {
-        let id = StreamId(self.next_id);
+        let id = TcpStreamId(self.next_id);
         self.next_id += 1;
         // RFC 793: a clock of four microseconds, so that a restarted host does not repeat numbers.
         let sequence = (now.nanos() / 4_000) as u32;
@@ -386,13 +386,13 @@ impl Machine for TcpStack {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<StreamOutput>) {
-        let end = (now.time, StreamId(u32::MAX));
-        let mut due: Vec<StreamId> = self.due.range(..=end).map(|(_, id)| *id).collect();
+        let end = (now.time, TcpStreamId(u32::MAX));
+        let mut due: Vec<TcpStreamId> = self.due.range(..=end).map(|(_, id)| *id).collect();
         // Those of one moment act in the order of their numbers.
         due.sort_unstable();
         for id in due {
             if let Some(connection) = self.connections.get_mut(&id)
-                && connection.on_deadline(now.time, out) != Fate::Alive
+                && connection.on_deadline(now.time, out) != ConnectionFate::Alive
             {
                 self.forget(id);
             }

@@ -14,7 +14,7 @@ struct Pair {
     now: SimTime,
     wire: BTreeMap<(SimTime, u64), (usize, PacketHeader, Vec<u8>)>,
     sent: u64,
-    events: [Vec<(SimTime, (StreamId, StreamEvent))>; 2],
+    events: [Vec<(SimTime, (TcpStreamId, StreamEvent))>; 2],
     received: [Vec<u8>; 2],
     /// Times at which each side sent a segment.
     sends: [Vec<(SimTime, u8)>; 2],
@@ -117,12 +117,12 @@ impl Pair {
         self.now = end;
     }
 
-    fn connect(&mut self) -> StreamId {
+    fn connect(&mut self) -> TcpStreamId {
         self.act(0, |s, now, out| s.connect(CLIENT, SERVER, now, out)).unwrap()
     }
 
     /// Connects and returns both ends.
-    fn open(&mut self) -> (StreamId, StreamId) {
+    fn open(&mut self) -> (TcpStreamId, TcpStreamId) {
         let ours = self.connect();
         self.run(SimDuration::from_secs(1));
         let Some((_, (stream, StreamEvent::Opened(_, 42)))) = self.events[1].pop() else {
@@ -133,11 +133,11 @@ impl Pair {
         (ours, stream)
     }
 
-    fn send(&mut self, side: usize, stream: StreamId, bytes: &[u8]) -> Result<(), StreamError> {
+    fn send(&mut self, side: usize, stream: TcpStreamId, bytes: &[u8]) -> Result<(), StreamError> {
         self.act(side, |s, now, out| s.send(stream, bytes, now, out))
     }
 
-    fn close(&mut self, side: usize, stream: StreamId) {
+    fn close(&mut self, side: usize, stream: TcpStreamId) {
         self.act(side, |s, now, out| s.close(stream, now, out));
     }
 

@@ -1,7 +1,7 @@
 //! Writing `.reg` texts.
 
 use super::super::error::RegistryError;
-use super::super::key::Key;
+use super::super::key::RegKey;
 use super::super::path::{HKEY_LOCAL_MACHINE, KeyPath};
 use super::super::tree::Registry;
 use super::super::value::{REG_BINARY, REG_EXPAND_SZ, REG_MULTI_SZ, REG_SZ, Value};
@@ -49,7 +49,7 @@ impl Registry {
 fn put_key(
     out: &mut String,
     path: &KeyPath,
-    key: &Key,
+    key: &RegKey,
     dialect: RegDialect,
 ) -> Result<(), ExportError> {
     let not_ansi = |name: &str| {

@@ -19,7 +19,7 @@ const QUOTED_LINES_MAX: usize = 100;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegFile {
     dialect: RegDialect,
-    changes: Vec<Change>,
+    changes: Vec<TextChange>,
     passed_over: Vec<PassedOver>,
 }
 
@@ -36,7 +36,7 @@ pub struct PassedOver {
 
 /// One thing a text asks for. Names and data are within their limits.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum Change {
+enum TextChange {
     /// A key, and the line that names it.
     Create(KeyPath, u32),
     DeleteTree(KeyPath),
@@ -52,11 +52,11 @@ enum Change {
     },
 }
 
-impl Change {
+impl TextChange {
     fn key(&self) -> &KeyPath {
         match self {
-            Change::Create(path, _) | Change::DeleteTree(path) => path,
-            Change::Set { path, .. } | Change::DeleteValue { path, .. } => path,
+            TextChange::Create(path, _) | TextChange::DeleteTree(path) => path,
+            TextChange::Set { path, .. } | TextChange::DeleteValue { path, .. } => path,
         }
     }
 }
@@ -188,7 +188,7 @@ impl RegFile {
     /// The keys it makes, changes or deletes, in its order; one may come several times.
     pub fn keys(&self) -> impl Iterator<Item = &KeyPath> {
         self.changes.iter().filter_map(|change| match change {
-            Change::Create(path, _) | Change::DeleteTree(path) => Some(path),
+            TextChange::Create(path, _) | TextChange::DeleteTree(path) => Some(path),
             _ => None,
         })
     }
@@ -202,14 +202,14 @@ impl RegFile {
     /// names its key.
     pub fn line_of(&self, key: &KeyPath, value: &str) -> Option<u32> {
         let sets = self.changes.iter().rev().find_map(|change| match change {
-            Change::Set { path, name, line, .. } if path == key && is_name(name, value) => {
+            TextChange::Set { path, name, line, .. } if path == key && is_name(name, value) => {
                 Some(*line)
             }
             _ => None,
         });
         sets.or_else(|| {
             self.changes.iter().find_map(|change| match change {
-                Change::Create(path, line) if path == key => Some(*line),
+                TextChange::Create(path, line) if path == key => Some(*line),
                 _ => None,
             })
         })
@@ -226,13 +226,13 @@ impl Registry {
     pub fn apply_where(&mut self, file: &RegFile, wanted: impl Fn(&KeyPath) -> bool) {
         for change in file.changes.iter().filter(|change| wanted(change.key())) {
             let done = match change.clone() {
-                Change::Create(path, _) => self.create(&path).map(|_| ()),
-                Change::DeleteTree(path) if self.exists(&path) => self.delete_tree(&path),
-                Change::Set { path, name, value, .. } => self.set(&path, &name, value),
-                Change::DeleteValue { path, name } if self.get(&path, &name).is_some() => {
+                TextChange::Create(path, _) => self.create(&path).map(|_| ()),
+                TextChange::DeleteTree(path) if self.exists(&path) => self.delete_tree(&path),
+                TextChange::Set { path, name, value, .. } => self.set(&path, &name, value),
+                TextChange::DeleteValue { path, name } if self.get(&path, &name).is_some() => {
                     self.delete_value(&path, &name).map(|_| ())
                 }
-                Change::DeleteTree(_) | Change::DeleteValue { .. } => Ok(()),
+                TextChange::DeleteTree(_) | TextChange::DeleteValue { .. } => Ok(()),
             };
             done.expect("limits and paths were checked when the text was read");
         }
@@ -263,7 +263,7 @@ struct Parser<'a> {
     /// Whether the line read last has bytes that go on in the next.
     continues: bool,
     section: Section,
-    changes: Vec<Change>,
+    changes: Vec<TextChange>,
     passed_over: Vec<PassedOver>,
     /// What keys begin with that should begin with a root: one mistake, however many keys there are.
     no_roots: Vec<&'a str>,
@@ -374,11 +374,11 @@ impl<'a> Parser<'a> {
                     return Err(Kind::RootDeleted);
                 }
                 self.section = Section::Deleted;
-                self.changes.push(Change::DeleteTree(path));
+                self.changes.push(TextChange::DeleteTree(path));
             }
             false => {
                 self.section = Section::Key(path.clone());
-                self.changes.push(Change::Create(path, self.last_line));
+                self.changes.push(TextChange::Create(path, self.last_line));
             }
         }
         Ok(())
@@ -406,8 +406,8 @@ impl<'a> Parser<'a> {
             Section::Key(path) => path.clone(),
         };
         self.changes.push(match value {
-            Some(value) => Change::Set { path, name, value: value.checked()?, line },
-            None => Change::DeleteValue { path, name },
+            Some(value) => TextChange::Set { path, name, value: value.checked()?, line },
+            None => TextChange::DeleteValue { path, name },
         });
         Ok(())
     }

@@ -12,7 +12,7 @@ mod unread;
 pub mod wins;
 
 pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
-pub use unread::{Place, Unread};
+pub use unread::{ServiceKey, Unread};
 
 use super::error::RegistryError;
 use super::path::KeyPath;

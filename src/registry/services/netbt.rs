@@ -1,6 +1,6 @@
 //! The NetBIOS client: `...\Services\NetBT\Parameters` (Q314053, Q120642). Times are in milliseconds.
 
-use super::unread::{ANY, Place};
+use super::unread::{ANY, ServiceKey};
 use super::{Reading, SettingsReader, parameters};
 use crate::registry::{KeyPath, Registry};
 use std::net::Ipv4Addr;
@@ -67,23 +67,23 @@ parameters! {
 }
 
 /// What a client reads of its key.
-pub const READS: Place = Place {
+pub const READS: ServiceKey = ServiceKey {
     name: SERVICE,
     values: &[ANY],
     keys: &[
-        Place {
+        ServiceKey {
             name: "Parameters",
             values: &[NetBtParameters::NAMES],
-            keys: &[Place {
+            keys: &[ServiceKey {
                 name: INTERFACES,
                 values: &[],
-                keys: &[Place { name: "<adapter>", values: &[ServerLists::NAMES], keys: &[] }],
+                keys: &[ServiceKey { name: "<adapter>", values: &[ServerLists::NAMES], keys: &[] }],
             }],
         },
-        Place {
+        ServiceKey {
             name: "Adapters",
             values: &[],
-            keys: &[Place { name: "<adapter>", values: &[AdapterServers::NAMES], keys: &[] }],
+            keys: &[ServiceKey { name: "<adapter>", values: &[AdapterServers::NAMES], keys: &[] }],
         },
     ],
 };

@@ -2,7 +2,7 @@
 //!
 //! Nothing is wrong with such a value for the registry, which keeps it. Who wrote it believes that it counts.
 
-use super::super::key::Key;
+use super::super::key::RegKey;
 use super::super::path::{KeyPath, is_name};
 use super::super::tree::Registry;
 use super::generic::SERVICES;
@@ -17,13 +17,13 @@ const OF_WINDOWS: [&str; 6] =
 
 /// A key that a service reads.
 #[derive(Debug)]
-pub struct Place {
+pub struct ServiceKey {
     /// Its name; in `<>` what it stands for, where every name will do.
     pub name: &'static str,
     /// The names of the values that are read there.
     pub values: &'static [&'static [&'static str]],
     /// The keys that are read below it.
-    pub keys: &'static [Place],
+    pub keys: &'static [ServiceKey],
 }
 
 /// A value, or a key with all in it, that the service does not read.
@@ -39,7 +39,7 @@ pub struct Unread {
     pub belongs_in: Option<String>,
 }
 
-impl Place {
+impl ServiceKey {
     /// All that `registry` has below the key of this service and the service does not read, in its order.
     pub fn unread(&'static self, registry: &Registry) -> Vec<Unread> {
         let mut found = Vec::new();
@@ -51,7 +51,13 @@ impl Place {
         found
     }
 
-    fn walk(&'static self, key: &Key, path: &KeyPath, whole: &Place, found: &mut Vec<Unread>) {
+    fn walk(
+        &'static self,
+        key: &RegKey,
+        path: &KeyPath,
+        whole: &ServiceKey,
+        found: &mut Vec<Unread>,
+    ) {
         let any = self.values.contains(&ANY);
         let known: Vec<&str> = self.values.iter().flat_map(|names| names.iter().copied()).collect();
         for (name, _) in key.values().filter(|(name, _)| !known.iter().any(|k| is_name(k, name))) {
@@ -62,7 +68,8 @@ impl Place {
             }
         }
         for (name, below) in key.keys() {
-            let is_it = |place: &&Place| place.name.starts_with('<') || is_name(place.name, name);
+            let is_it =
+                |place: &&ServiceKey| place.name.starts_with('<') || is_name(place.name, name);
             let path = path.child(name);
             match self.keys.iter().find(is_it) {
                 Some(place) => place.walk(below, &path, whole, found),

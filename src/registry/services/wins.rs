@@ -6,7 +6,7 @@
 use super::super::error::RegistryError;
 use super::super::path::KeyPath;
 use super::super::tree::Registry;
-use super::unread::{ANY, Place};
+use super::unread::{ANY, ServiceKey};
 use super::{ADDRESS_KEY, Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
 use crate::registry::Value;
 use std::collections::BTreeMap;
@@ -172,31 +172,43 @@ parameters! {
 }
 
 /// What a WINS server reads of its key.
-pub const READS: Place = Place {
+pub const READS: ServiceKey = ServiceKey {
     name: SERVICE,
     values: &[ANY],
     keys: &[
-        Place {
+        ServiceKey {
             name: "Parameters",
             values: &[WinsParameters::NAMES, &[ConsistencyCheck::USE_PARTNERS]],
             keys: &[
-                Place { name: CONSISTENCY_CHECK, values: &[ConsistencyCheck::NAMES], keys: &[] },
-                Place { name: DATAFILES, values: &[ANY], keys: &[] },
+                ServiceKey {
+                    name: CONSISTENCY_CHECK,
+                    values: &[ConsistencyCheck::NAMES],
+                    keys: &[],
+                },
+                ServiceKey { name: DATAFILES, values: &[ANY], keys: &[] },
             ],
         },
-        Place {
+        ServiceKey {
             name: "Partners",
             values: &[PartnerRules::NAMES],
             keys: &[
-                Place {
+                ServiceKey {
                     name: PULL,
                     values: &[PullRules::NAMES],
-                    keys: &[Place { name: "<address>", values: &[PullPartner::NAMES], keys: &[] }],
+                    keys: &[ServiceKey {
+                        name: "<address>",
+                        values: &[PullPartner::NAMES],
+                        keys: &[],
+                    }],
                 },
-                Place {
+                ServiceKey {
                     name: PUSH,
                     values: &[PushRules::NAMES],
-                    keys: &[Place { name: "<address>", values: &[PushPartner::NAMES], keys: &[] }],
+                    keys: &[ServiceKey {
+                        name: "<address>",
+                        values: &[PushPartner::NAMES],
+                        keys: &[],
+                    }],
                 },
             ],
         },

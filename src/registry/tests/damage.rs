@@ -126,7 +126,7 @@ fn a_hive_is_checked_as_a_saved_key_is() {
         assert_eq!(registry, before);
     }
     let loaded = registry.load(hive, &whole[..whole.len() - 1], Checks::None);
-    assert_eq!(loaded, Ok(Loaded { complete: false }));
+    assert_eq!(loaded, Ok(LoadedHive { complete: false }));
     assert!(registry.exists(&path(APP)));
 }
 

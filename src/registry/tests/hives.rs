@@ -64,7 +64,7 @@ fn a_crash_loses_what_was_not_flushed() {
     let handle = registry.open(&key, "services").expect("open");
     drop(registry);
     let mut next = Registry::with_hives();
-    assert_eq!(next.load(system, &on_disk, Checks::All), Ok(Loaded { complete: true }));
+    assert_eq!(next.load(system, &on_disk, Checks::All), Ok(LoadedHive { complete: true }));
     assert_eq!(next.get(&key, "Current").and_then(Value::as_dword), Some(1));
     assert!(!next.exists(&path("Hardware")));
     assert!(!next.is_dirty(system) && !next.has_dirtied());

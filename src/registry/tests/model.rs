@@ -105,7 +105,7 @@ impl Model {
 }
 
 /// Everything there is, as the model has it.
-fn flat(key: &Key, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>) {
+fn flat(key: &RegKey, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>) {
     for (name, key) in key.keys() {
         let path = [path, &[name.to_uppercase()]].concat();
         let values = key

@@ -8,7 +8,7 @@ use crate::measure::sampled::{CELLS, Sampled, close_up};
 use crate::measure::sweep::{Faults, Sweep};
 use crate::measure::{FaultSpan, catalogue};
 use crate::report::Chart;
-use crate::report::chart::{Line, finish, told_apart};
+use crate::report::chart::{ChartLine, finish, told_apart};
 use crate::report::format::{called, capital, duration, in_order_once, quantile, so_many, value};
 use std::collections::BTreeMap;
 
@@ -92,7 +92,7 @@ fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
             true => so_many(sweep.rows_of(c).len() as u64, "run"),
             false => combination.label(&sweep.axes),
         };
-        let mut line = Line::new(name, true, points);
+        let mut line = ChartLine::new(name, true, points);
         line.note = match subject.spread(sweep, c) {
             None => "never measured".to_string(),
             Some(s) => {
@@ -142,13 +142,14 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             };
             let drawn = |span| {
                 let line = median_line(sweep, c, (chart, line, unit), span)?;
-                Some(Line { name: name.clone(), ..line })
+                Some(ChartLine { name: name.clone(), ..line })
             };
             let end = sweep.combinations[c].duration.as_secs_f64();
             let fault = all[place].1.told_by.and_then(|fault| faults.get(fault));
             let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
             // An empty line keeps the others' colours.
-            let whole = drawn((0.0, end)).unwrap_or(Line::new(String::new(), true, Vec::new()));
+            let whole =
+                drawn((0.0, end)).unwrap_or(ChartLine::new(String::new(), true, Vec::new()));
             all[place].1.close.push(close.unwrap_or_else(|| whole.clone()));
             all[place].1.lines.push(whole);
         }
@@ -216,13 +217,13 @@ fn median_line(
     combination: usize,
     key: (&str, &str, &str),
     span: (f64, f64),
-) -> Option<Line> {
+) -> Option<ChartLine> {
     let same =
         |s: &&Sampled| (s.chart.as_str(), s.line.as_str(), s.unit.as_str()) == key && s.is_of(span);
     let rows = sweep.rows_of(combination).iter();
     let runs: Vec<&Sampled> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
     let first = runs.first()?;
-    let mut line = Line::new(String::new(), true, Vec::new());
+    let mut line = ChartLine::new(String::new(), true, Vec::new());
     for cell in 0..CELLS {
         let at = first.at(cell);
         let mut values: Vec<f64> =

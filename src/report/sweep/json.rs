@@ -1,8 +1,8 @@
 //! `summary.json` of a sweep: what it was, how it came out, and figures over the seeds. What is read back
-//! from it ([`Header`]) is a part of it; times are whole nanoseconds there, which survive any reader.
+//! from it ([`SweepHeader`]) is a part of it; times are whole nanoseconds there, which survive any reader.
 
 use super::again;
-use super::stats::{Of, Spread, Subject, subjects};
+use super::stats::{Spread, Statistic, Subject, subjects};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Combination, Faults, Sweep};
@@ -11,27 +11,27 @@ use crate::report::json::{InOrder, compact, indented};
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
-struct Summary<'a> {
+struct SweepSummary<'a> {
     #[serde(flatten)]
-    header: Header,
+    header: SweepHeader,
     verdict: Verdict,
     runs: u64,
     planned: u64,
     events: u64,
-    results: Vec<Outcome>,
-    failures: Vec<Failure>,
+    results: Vec<TallyJson>,
+    failures: Vec<FailureJson>,
     /// Expectations that were judged in no run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     never_judged: Vec<Open<'a>>,
     /// By name, each with a list of figures by combination.
-    measures: InOrder<Figures>,
+    measures: InOrder<SubjectJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
 
 /// What a sweep was.
 #[derive(Serialize, Deserialize)]
-pub struct Header {
+pub struct SweepHeader {
     pub scenario: String,
     pub title: String,
     pub seeds: (u64, u64),
@@ -64,14 +64,14 @@ pub struct Tried {
 #[serde(untagged)]
 enum Known {
     /// The same in all runs.
-    Spans(Vec<Fault>),
+    Spans(Vec<KeptFault>),
     /// Why they are not told: `different` in the runs, or there was `no run`.
     Word(String),
 }
 
 /// A fault as it was, with times that survive any reader.
 #[derive(Serialize, Deserialize)]
-pub struct Fault {
+pub struct KeptFault {
     name: String,
     from_ns: u64,
     until_ns: u64,
@@ -81,7 +81,7 @@ pub struct Fault {
 }
 
 #[derive(Serialize)]
-struct Outcome {
+struct TallyJson {
     combination: String,
     runs: u64,
     passed: u64,
@@ -90,7 +90,7 @@ struct Outcome {
 }
 
 #[derive(Serialize)]
-struct Failure {
+struct FailureJson {
     combination: String,
     expectation: String,
     what: String,
@@ -109,20 +109,20 @@ struct Open<'a> {
 }
 
 #[derive(Serialize)]
-struct Figures {
+struct SubjectJson {
     unit: String,
     better: Better,
     combinations: Vec<Option<Spread>>,
 }
 
-fn figures(sweep: &Sweep, subject: Subject) -> (String, Figures) {
+fn figures(sweep: &Sweep, subject: Subject) -> (String, SubjectJson) {
     let which = match subject.of {
-        Of::Value => "",
-        Of::Median => ".median",
-        Of::Worst => ".worst",
+        Statistic::Value => "",
+        Statistic::Median => ".median",
+        Statistic::Worst => ".worst",
     };
     let combinations = (0..sweep.combinations.len()).map(|c| subject.spread(sweep, c)).collect();
-    (subject.key + which, Figures { unit: subject.unit, better: subject.better, combinations })
+    (subject.key + which, SubjectJson { unit: subject.unit, better: subject.better, combinations })
 }
 
 /// How many runs of a combination passed, failed, and were not judged.
@@ -142,14 +142,14 @@ pub fn pretty(sweep: &Sweep) -> String {
     indented(&summary(sweep, None))
 }
 
-fn summary(sweep: &Sweep, wall_s: Option<f64>) -> Summary<'_> {
+fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
     let label = |c: usize| sweep.combinations[c].label(&sweep.axes);
     let outcome = |c: usize| {
         let [passed, failed, not_judged] = tally(sweep, c);
         let runs = passed + failed + not_judged;
-        Outcome { combination: label(c), runs, passed, failed, not_judged }
+        TallyJson { combination: label(c), runs, passed, failed, not_judged }
     };
-    let failures = sweep.failure_groups().into_iter().map(|g| Failure {
+    let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
         share_percent: g.share(),
         combination: label(g.combination as usize),
         again: again(sweep, g.combination as usize, g.first_seed),
@@ -162,8 +162,8 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> Summary<'_> {
     });
     let open = sweep.never_judged().into_iter();
     let open = open.map(|(id, why)| Open { expectation: &sweep.expectations[id as usize], why });
-    Summary {
-        header: Header::of(sweep),
+    SweepSummary {
+        header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
@@ -176,9 +176,9 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> Summary<'_> {
     }
 }
 
-impl Header {
-    pub fn of(sweep: &Sweep) -> Header {
-        Header {
+impl SweepHeader {
+    pub fn of(sweep: &Sweep) -> SweepHeader {
+        SweepHeader {
             scenario: sweep.combinations.first().map_or(String::new(), |c| c.scenario.clone()),
             title: sweep.title.clone(),
             seeds: (*sweep.seeds.start(), *sweep.seeds.end()),
@@ -202,10 +202,10 @@ impl Header {
     }
 }
 
-impl Fault {
-    pub fn of(span: &FaultSpan) -> Fault {
+impl KeptFault {
+    pub fn of(span: &FaultSpan) -> KeptFault {
         let ns = |seconds: f64| (seconds * 1e9).round() as u64;
-        Fault {
+        KeptFault {
             name: span.name.clone(),
             from_ns: ns(span.from),
             until_ns: ns(span.until),
@@ -236,7 +236,7 @@ impl Tried {
             duration_ns: c.duration.nanos(),
             faults: match &c.faults {
                 Faults::Unknown => Known::Word("no run".into()),
-                Faults::Same(spans) => Known::Spans(spans.iter().map(Fault::of).collect()),
+                Faults::Same(spans) => Known::Spans(spans.iter().map(KeptFault::of).collect()),
                 Faults::Different => Known::Word("different".into()),
             },
         }
@@ -254,7 +254,9 @@ impl Tried {
             faults: match self.faults {
                 Known::Word(word) if word == "no run" => Faults::Unknown,
                 Known::Word(_) => Faults::Different,
-                Known::Spans(faults) => Faults::Same(faults.into_iter().map(Fault::span).collect()),
+                Known::Spans(faults) => {
+                    Faults::Same(faults.into_iter().map(KeptFault::span).collect())
+                }
             },
         }
     }

@@ -1,11 +1,11 @@
 //! What settings cost those who look names up, side by side: one table and one chart of the three losses
 //! (see [`crate::measure::losses`]), drawn for every sweep that compares settings and measured them.
 
-use super::stats::{Of, Subject};
+use super::stats::{Statistic, Subject};
 use crate::measure::definition::Better;
 use crate::measure::sweep::Sweep;
 use crate::report::Chart;
-use crate::report::chart::{Line, Panel};
+use crate::report::chart::{ChartLine, Panel};
 use crate::report::format::{capital, value};
 use crate::report::panels::BARS_MAX;
 
@@ -31,7 +31,10 @@ fn subjects(sweep: &Sweep) -> Vec<(Subject, &'static str)> {
         let unit = sweep.measures[measure].1.clone();
         let (key, name) = ((*name).to_string(), (*called).to_string());
         let measures = vec![measure as u32];
-        Some((Subject { measures, key, of: Of::Value, name, unit, better: Better::Less }, *what))
+        Some((
+            Subject { measures, key, of: Statistic::Value, name, unit, better: Better::Less },
+            *what,
+        ))
     });
     measured.collect()
 }
@@ -72,7 +75,7 @@ pub fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let panel = |(subject, what): (Subject, &str)| {
         let line = |c: usize| {
             let points = subject.by_seed(sweep, c).into_iter().map(|(_, v)| (v, 0.0)).collect();
-            Line::new(sweep.combinations[c].label(&sweep.axes), true, points)
+            ChartLine::new(sweep.combinations[c].label(&sweep.axes), true, points)
         };
         Panel {
             title: capital(&subject.name),

@@ -4,7 +4,7 @@
 //! The first line says what the sweep is; rows of another one are never taken for its own. Measures are
 //! numbered in the order in which the lines first name them.
 
-use super::json::{Fault, Header};
+use super::json::{KeptFault, SweepHeader};
 use super::tables::{packed, unpacked};
 use crate::measure::sampled::Sampled;
 use crate::measure::sweep::{Figures, Row, Sweep};
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::path::Path;
 
 #[derive(Serialize, Deserialize)]
-struct Line {
+struct RowJson {
     combination: u32,
     seed: u64,
     verdict: Verdict,
@@ -30,7 +30,7 @@ struct Line {
     open: Vec<(u32, String)>,
     /// Number of the measure; values; smallest, median, 90th and 99th percentile, largest.
     figures: Vec<(u32, u64, [f64; 5])>,
-    faults: Vec<Fault>,
+    faults: Vec<KeptFault>,
     /// Chart, line, unit, from when until when in seconds, and values.
     series: Vec<(String, String, String, f64, f64, String)>,
 }
@@ -44,7 +44,7 @@ pub struct RowWriter {
 impl RowWriter {
     /// The first line, for a sweep without runs.
     pub fn head(sweep: &Sweep) -> String {
-        compact(&Header::of(sweep)) + "\n"
+        compact(&SweepHeader::of(sweep)) + "\n"
     }
 
     /// The line of the latest run of a sweep that goes on; `faults` are those of the run.
@@ -57,7 +57,7 @@ impl RowWriter {
             let named = (s.chart.clone(), s.line.clone(), s.unit.clone());
             (named.0, named.1, named.2, s.from, s.until, packed(&s.values))
         };
-        let line = Line {
+        let line = RowJson {
             combination: row.combination,
             seed: row.seed,
             verdict: row.verdict,
@@ -68,7 +68,7 @@ impl RowWriter {
             failures: row.failures.clone(),
             open: row.open.clone(),
             figures: row.figures.iter().map(figures).collect(),
-            faults: faults.iter().map(Fault::of).collect(),
+            faults: faults.iter().map(KeptFault::of).collect(),
             series: row.lines.iter().map(series).collect(),
         };
         compact(&line) + "\n"
@@ -103,7 +103,7 @@ pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Re
 
 /// Why a folder with these rows is not taken, and how their sweep goes on: from their first line.
 pub fn unfinished(first: &str, folder: &Path) -> String {
-    let how = match serde_json::from_str::<Header>(first) {
+    let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) => {
             let (shard, sweep) = (header.shard, header.sweep());
             format!("finish it with `{}`", sweep_command(&sweep, shard, &[], folder))
@@ -113,10 +113,10 @@ pub fn unfinished(first: &str, folder: &Path) -> String {
     format!("it holds a sweep that is not finished; {how}, or remove the folder")
 }
 
-type Read = (Row, Vec<(String, String)>, Vec<FaultSpan>);
+type ReadRow = (Row, Vec<(String, String)>, Vec<FaultSpan>);
 
-fn read(line: &str, sweep: &Sweep) -> Option<Read> {
-    let line: Line = serde_json::from_str(line).ok()?;
+fn read(line: &str, sweep: &Sweep) -> Option<ReadRow> {
+    let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
     let open = line.open.iter().map(|(id, _)| *id);
     let all = line.judged.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
@@ -143,5 +143,5 @@ fn read(line: &str, sweep: &Sweep) -> Option<Read> {
         figures: figures.collect(),
         lines: series.collect::<Option<_>>()?,
     };
-    Some((row, line.measures, line.faults.into_iter().map(Fault::span).collect()))
+    Some((row, line.measures, line.faults.into_iter().map(KeptFault::span).collect()))
 }

@@ -16,7 +16,7 @@ pub struct Subject {
     /// The name of the measure; of a fault that repeats without the number.
     pub key: String,
     /// Which of its figures.
-    pub of: Of,
+    pub of: Statistic,
     /// What it is called: `lookup time, worst in the run`.
     pub name: String,
     /// Its unit.
@@ -27,7 +27,7 @@ pub struct Subject {
 
 /// Which figure of a measure.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Of {
+pub enum Statistic {
     /// The one there is.
     Value,
     /// The median within a run, of all times that a fault was.
@@ -75,11 +75,11 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
             all.push(Subject { measures, key, of, name, unit, better: better[i] });
         };
         if single[i] && measures.len() == 1 {
-            add(Of::Value, name);
+            add(Statistic::Value, name);
         } else {
-            add(Of::Median, format!("{name}, median of a run"));
+            add(Statistic::Median, format!("{name}, median of a run"));
             let end = if better[i] == Better::Neither { "highest" } else { "worst" };
-            add(Of::Worst, format!("{name}, {end} of a run"));
+            add(Statistic::Worst, format!("{name}, {end} of a run"));
         }
     }
     all
@@ -113,9 +113,9 @@ impl Subject {
     /// The figure of a run.
     pub fn value(&self, figures: &Figures) -> f64 {
         match (self.of, self.better) {
-            (Of::Value | Of::Median, _) => figures.p50,
-            (Of::Worst, Better::More) => figures.min,
-            (Of::Worst, Better::Less | Better::Neither) => figures.max,
+            (Statistic::Value | Statistic::Median, _) => figures.p50,
+            (Statistic::Worst, Better::More) => figures.min,
+            (Statistic::Worst, Better::Less | Better::Neither) => figures.max,
         }
     }
 
@@ -130,9 +130,9 @@ impl Subject {
             let mut values: Vec<f64> = self.measures.iter().filter_map(figure).collect();
             values.sort_by(f64::total_cmp);
             let value = match (self.of, self.better) {
-                (Of::Worst, Better::More) => values.first().copied(),
-                (Of::Worst, _) => values.last().copied(),
-                (Of::Value | Of::Median, _) => Some(quantile(&values, 500)),
+                (Statistic::Worst, Better::More) => values.first().copied(),
+                (Statistic::Worst, _) => values.last().copied(),
+                (Statistic::Value | Statistic::Median, _) => Some(quantile(&values, 500)),
             };
             value.filter(|value| value.is_finite()).map(|value| (row.seed, value))
         })

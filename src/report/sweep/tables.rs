@@ -6,7 +6,7 @@
 //! has a row for each expectation that failed in a run, `series.csv` values over time of the first seeds.
 
 use super::csv;
-use super::json::Header;
+use super::json::SweepHeader;
 use crate::measure::failures::what_failed;
 use crate::measure::sampled::{CELLS, Sampled, sample};
 use crate::measure::sweep::{
@@ -173,7 +173,7 @@ pub fn series_csv(sweep: &Sweep) -> String {
 pub fn run_files(result: &RunResult) -> [(String, Vec<u8>); 2] {
     let sweep = whole_run(result);
     [
-        ("run.json".to_string(), indented(&Header::of(&sweep)).into_bytes()),
+        ("run.json".to_string(), indented(&SweepHeader::of(&sweep)).into_bytes()),
         ("series.csv".to_string(), series_csv(&sweep).into_bytes()),
     ]
 }
@@ -275,7 +275,7 @@ pub fn read_sweep(
     let bad = |file, e: serde_json::Error| ReadError { file, why: format!("no summary: {e}") };
     let json: Value = serde_json::from_str(&summary).map_err(|e| bad("summary.json", e))?;
     let single = json["seed"].is_u64();
-    let header: Header = match single {
+    let header: SweepHeader = match single {
         true => serde_json::from_str(&text("run.json")?).map_err(|e| bad("run.json", e))?,
         false => serde_json::from_value(json.clone()).map_err(|e| bad("summary.json", e))?,
     };
@@ -290,7 +290,7 @@ pub fn read_sweep(
     let places = if single {
         let why = "it is no summary of a run".to_string();
         add_run(&mut sweep, &json).ok_or(ReadError { file: "summary.json", why })?;
-        Places::from([((0, sweep.rows[0].seed), 0)])
+        RowIndex::from([((0, sweep.rows[0].seed), 0)])
     } else {
         read_runs(&mut sweep, &csv::read(&text("runs.csv")?))?
     };
@@ -312,9 +312,9 @@ pub fn read_sweep(
 }
 
 /// Where the row of a combination and seed is.
-type Places = BTreeMap<(u32, u64), usize>;
+type RowIndex = BTreeMap<(u32, u64), usize>;
 
-fn read_runs(sweep: &mut Sweep, table: &[Vec<String>]) -> Result<Places, ReadError> {
+fn read_runs(sweep: &mut Sweep, table: &[Vec<String>]) -> Result<RowIndex, ReadError> {
     let bad = |why: String| ReadError { file: "runs.csv", why };
     let head = table.first().ok_or_else(|| bad("it is empty".to_string()))?;
     let column: BTreeMap<&str, usize> =
@@ -343,7 +343,7 @@ fn read_runs(sweep: &mut Sweep, table: &[Vec<String>]) -> Result<Places, ReadErr
             None => place(&format!("{name}.n")).map(|i| (i, false)),
         })
         .collect::<Result<_, _>>()?;
-    let mut places = Places::new();
+    let mut places = RowIndex::new();
     for (line, cells) in table.iter().enumerate().skip(1) {
         let row = (cells.len() == head.len())
             .then(|| {
@@ -415,7 +415,7 @@ fn add_series(sweep: &mut Sweep, row: usize, cells: &[String]) -> Option<()> {
     Some(())
 }
 
-fn place_of(places: &Places, cells: &[String]) -> Option<usize> {
+fn place_of(places: &RowIndex, cells: &[String]) -> Option<usize> {
     let combination = cells.first()?.parse::<u32>().ok()?.checked_sub(1)?;
     places.get(&(combination, cells.get(1)?.parse().ok()?)).copied()
 }

@@ -3,7 +3,7 @@
 use super::amounts::{clock, drawn, signed, size, time};
 use crate::scenario::plan::Plan;
 use crate::scenario::registry_file::RegistryFile;
-use crate::scenario::setup::Row;
+use crate::scenario::setup::Cells;
 use crate::scenario::types::{Changed, GroupRef, HostRef};
 use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan, HostProfile};
 use crate::sim::AdapterSpec;
@@ -11,7 +11,7 @@ use crate::sim::disk::DiskParams;
 use std::collections::BTreeMap;
 
 /// The row of one host, with what protocols have `said` of it.
-pub(crate) fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Row {
+pub(crate) fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", version(group.profile), boot(plan, own))];
     lines.extend(said.into_iter().chain(adapters(plan, own)).chain(registry(group)));
@@ -21,7 +21,7 @@ pub(crate) fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Row {
 }
 
 /// One row for each entry of the file whose hosts are not set apart, nor a part of a router.
-pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> Vec<Row> {
+pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
         let (first, group) = (&hosts[0], plan.group_of(host));

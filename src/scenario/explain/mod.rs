@@ -12,7 +12,7 @@ mod words;
 use super::expectation::{ExpectKind, Moment, Period};
 use super::fault::FaultSchedule;
 use super::plan::Plan;
-use super::setup::{Explained, Row};
+use super::setup::{Cells, Explained};
 use super::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use super::world_plan::LinkPlan;
 use crate::base::SimTime;
@@ -76,7 +76,7 @@ pub fn explain(plan: &Plan) -> String {
 }
 
 /// The values of a path in one line, or each alternative with what it changes in a line of its own.
-fn varied(vary: &VaryPlan) -> Row {
+fn varied(vary: &VaryPlan) -> Cells {
     let plain = |v: &VaryValue| v.pick.strip_prefix(&vary.name).is_some_and(|r| r.starts_with('='));
     let text = if vary.values.iter().all(plain) {
         let value = |v: &VaryValue| v.pick[vary.name.len() + 1..].to_string();
@@ -92,7 +92,7 @@ fn varied(vary: &VaryPlan) -> Row {
 }
 
 /// The failure that a scenario reproduces.
-fn failure(kb: &KbPlan) -> Vec<Row> {
+fn failure(kb: &KbPlan) -> Vec<Cells> {
     let articles =
         std::iter::once(&kb.article).chain(&kb.also).cloned().collect::<Vec<_>>().join(", ");
     let rows = [
@@ -107,8 +107,8 @@ fn failure(kb: &KbPlan) -> Vec<Row> {
 }
 
 /// Writes a section with its columns aligned; nothing for one without rows.
-fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Row>) {
-    let rows: Vec<Row> = rows.into_iter().collect();
+fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>) {
+    let rows: Vec<Cells> = rows.into_iter().collect();
     if rows.is_empty() {
         return;
     }
@@ -153,12 +153,12 @@ fn wrap(text: &str, room: usize) -> Vec<String> {
     lines
 }
 
-fn subnet(plan: &Plan, (id, own): (SubnetId, &SubnetPlan)) -> Row {
+fn subnet(plan: &Plan, (id, own): (SubnetId, &SubnetPlan)) -> Cells {
     let count = plan.hosts.iter().filter(|host| host.address_on(id).is_some()).count();
     vec![own.name.clone(), own.prefix.to_string(), plural(count, "host"), medium(&own.medium)]
 }
 
-fn router(plan: &Plan, router: &RouterPlan) -> Row {
+fn router(plan: &Plan, router: &RouterPlan) -> Cells {
     let on =
         |(s, address): &(SubnetId, _)| format!("{address} on {}", plan.subnets[s.index()].name);
     let mut text = router.attached.iter().map(on).collect::<Vec<_>>().join(", ");
@@ -168,7 +168,7 @@ fn router(plan: &Plan, router: &RouterPlan) -> Row {
     vec![router.name.clone(), text]
 }
 
-fn link(plan: &Plan, link: &LinkPlan) -> Row {
+fn link(plan: &Plan, link: &LinkPlan) -> Cells {
     let ends = link.ends.map(|end| plan.routers[end.index()].name.as_str());
     vec![link.name.clone(), ends.join(" -- "), medium(&link.medium)]
 }
@@ -199,7 +199,7 @@ fn medium(medium: &MediumConfig) -> String {
     parts.join(", ")
 }
 
-fn fault(fault: &FaultPlan) -> Row {
+fn fault(fault: &FaultPlan) -> Cells {
     let when = match fault.schedule {
         FaultSchedule::At(at) => clock(at),
         FaultSchedule::Between(low, high) => format!("{}..{}", clock(low), clock(high)),
@@ -215,12 +215,12 @@ fn fault(fault: &FaultPlan) -> Row {
 }
 
 /// What happens, and why no expectation depends on it.
-fn happening(label: &str, text: &str, background: &Option<String>) -> Row {
+fn happening(label: &str, text: &str, background: &Option<String>) -> Cells {
     let reason = background.as_ref().map_or(String::new(), |why| format!("\nbackground: {why}"));
     vec![label.to_string(), format!("{text}{reason}")]
 }
 
-fn expectation(plan: &Plan, expect: &ExpectPlan) -> Row {
+fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
     let condition = &expect.condition.says;
     let (kind, when) = match &expect.kind {
         ExpectKind::Never(period) => ("never", between(plan, period)),

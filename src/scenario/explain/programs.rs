@@ -3,11 +3,11 @@
 use super::amounts::{between, odds, time};
 use super::words::Words;
 use crate::registry::Value;
-use crate::scenario::setup::Row;
+use crate::scenario::setup::Cells;
 use crate::sim::ProgramSpec;
 
 /// One row for each invented service.
-pub(super) fn services(words: &Words<'_>) -> Vec<Row> {
+pub(super) fn services(words: &Words<'_>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for group in &words.plan.groups {
         for program in &group.programs {

@@ -2,7 +2,7 @@
 
 use crate::base::{Digest, SimTime};
 use crate::scenario::diagnose::{Mistake, Mistakes};
-use crate::scenario::document::{Entry, Node, Span, Table, Value};
+use crate::scenario::document::{Entry, Item, Span, Table, Toml};
 use crate::scenario::explain::Words;
 use crate::scenario::plan::Plan;
 use crate::scenario::types::{FaultRef, HostRef, KbPlan, StepRef};
@@ -61,9 +61,9 @@ impl<'a> Build<'a> {
 
     /// Entries of a list of tables at the top of the file, those that are tables. What is no list is a
     /// mistake by itself, and none of them.
-    pub(super) fn listed(&self, key: &str) -> Vec<(&'a Node, &'a Table)> {
-        let list = self.root.get(key).filter(|node| matches!(node.value, Value::List(_)));
-        let items = list.map_or(&[] as &[Node], Node::items);
+    pub(super) fn listed(&self, key: &str) -> Vec<(&'a Item, &'a Table)> {
+        let list = self.root.get(key).filter(|node| matches!(node.value, Toml::List(_)));
+        let items = list.map_or(&[] as &[Item], Item::items);
         items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
     }
 
@@ -72,7 +72,7 @@ impl<'a> Build<'a> {
     }
 
     /// Reads the file that a value names. `more` goes on after where files are looked for, in a message.
-    pub(crate) fn read_file(&mut self, node: &Node, more: &str) -> Option<Vec<u8>> {
+    pub(crate) fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = node.text()?;
         let read = (self.files)(path).map_err(|why| {
             let mistake = Mistake::new(node.span, format!("cannot read `{path}`")).hint(why);
@@ -168,10 +168,10 @@ impl<'a> Build<'a> {
 
     /// The failure that the scenario reproduces. What its overrides do is checked by `check_kb`.
     pub(super) fn kb(&mut self) {
-        let Some(table) = self.root.get("kb").and_then(Node::table) else { return };
+        let Some(table) = self.root.get("kb").and_then(Item::table) else { return };
         let text = |key| table.text(key).unwrap_or_default().to_string();
         let list = |key| -> Vec<String> {
-            table.items(key).iter().filter_map(Node::text).map(str::to_string).collect()
+            table.items(key).iter().filter_map(Item::text).map(str::to_string).collect()
         };
         let also = table.items("also").iter();
         for node in table.get("article").into_iter().chain(also) {

@@ -4,7 +4,7 @@ use super::Build;
 use super::build::Why;
 use crate::net::LinkId;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::Node;
+use crate::scenario::document::Item;
 use crate::scenario::facts::{Boots, Moves};
 use crate::scenario::types::HostRef;
 use crate::scenario::world_plan::Boot;
@@ -43,7 +43,7 @@ impl Build<'_> {
     }
 
     /// The links that a fault names, and the same in words. Nothing comes of it if nobody stands behind them.
-    pub(crate) fn hit_links(&mut self, node: &Node) -> (Vec<LinkId>, String) {
+    pub(crate) fn hit_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
         let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
         let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");

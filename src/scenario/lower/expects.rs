@@ -4,7 +4,7 @@ use super::Build;
 use crate::base::{SimDuration, SimTime};
 use crate::scenario::check::says;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Table};
+use crate::scenario::document::{Item, Table};
 use crate::scenario::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::scenario::language::EXPECT;
 use crate::scenario::limits::{Bounds, CountRange};
@@ -33,7 +33,7 @@ impl Build<'_> {
         }
     }
 
-    fn expect_kind(&mut self, node: &Node, table: &Table) -> Option<(String, ExpectKind)> {
+    fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {
         if let Some(name) = table.text("goal") {
             self.misplaced(table, &["from", "until"], "a goal has `after`, `within` and `stays`");
             let kind = self.goal(node, table);
@@ -87,7 +87,7 @@ impl Build<'_> {
         }
     }
 
-    fn goal(&mut self, node: &Node, table: &Table) -> Option<ExpectKind> {
+    fn goal(&mut self, node: &Item, table: &Table) -> Option<ExpectKind> {
         // Looked at whatever else is wrong: one mistake does not hide the other.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {

@@ -5,7 +5,7 @@ use crate::base::SimTime;
 use crate::measure::definition::slug;
 use crate::scenario::check::says;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Table, Value};
+use crate::scenario::document::{Item, Table, Toml};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::language::{FAULT, Kind, tables_of};
 use crate::scenario::types::FaultRef;
@@ -82,7 +82,7 @@ impl Build<'_> {
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
     }
 
-    fn schedule(&mut self, node: &Node, table: &Table) -> Option<FaultSchedule> {
+    fn schedule(&mut self, node: &Item, table: &Table) -> Option<FaultSchedule> {
         let at = self.start(table, "at");
         let between = table.get("between").and_then(|n| {
             let range = n.text().and_then(|t| values::time_range(t).ok())?;
@@ -124,7 +124,7 @@ impl Build<'_> {
     }
 
     /// Where to point when a whole entry is meant: at its first key.
-    pub(crate) fn label_span(&self, node: &Node, table: &Table) -> crate::scenario::document::Span {
+    pub(crate) fn label_span(&self, node: &Item, table: &Table) -> crate::scenario::document::Span {
         table.entries.first().map_or(node.span, |e| e.key_span)
     }
 }
@@ -134,9 +134,9 @@ pub fn made_label(table: &Table) -> String {
     let Some(entry) = table.entries.iter().find(|e| !FAULT.is_beside(&e.key)) else {
         return "fault".to_string();
     };
-    let texts = |node: &Node| -> String {
+    let texts = |node: &Item| -> String {
         let texts = node.items().iter().map(|n| match &n.value {
-            Value::List(items) => items.iter().filter_map(Node::text).collect::<Vec<_>>().join("+"),
+            Toml::List(items) => items.iter().filter_map(Item::text).collect::<Vec<_>>().join("+"),
             _ => n.text().unwrap_or_default().to_string(),
         });
         texts.collect::<Vec<_>>().join(" ")

@@ -1,7 +1,7 @@
 //! Further adapters of hosts, such as those on the interconnect of a cluster.
 
 use super::Build;
-use crate::scenario::document::{Node, Span, Value, text_node};
+use crate::scenario::document::{Item, Span, Toml, text_node};
 use crate::scenario::types::HostRef;
 use crate::scenario::values;
 use crate::sim::AdapterSpec;
@@ -16,8 +16,8 @@ impl Build<'_> {
     pub(super) fn interfaces(&mut self, given: bool) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("also_on") else { continue };
-            let wanted: Vec<(&str, Span, Option<&Node>)> = match &node.value {
-                Value::Table(table) => table
+            let wanted: Vec<(&str, Span, Option<&Item>)> = match &node.value {
+                Toml::Table(table) => table
                     .entries
                     .iter()
                     .map(|e| (e.key.as_str(), e.key_span, Some(&e.node)))
@@ -37,7 +37,7 @@ impl Build<'_> {
         }
     }
 
-    fn interface(&mut self, hosts: &[HostRef], name: &str, span: Span, address: Option<&Node>) {
+    fn interface(&mut self, hosts: &[HostRef], name: &str, span: Span, address: Option<&Item>) {
         let node = text_node(name, span);
         let Some(subnet) = self.subnet(&node) else { return };
         let start = address.and_then(|n| values::address(n.text()?).ok());

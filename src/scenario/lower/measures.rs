@@ -7,7 +7,7 @@ use crate::measure::definition::{Definition, Needs, slug};
 use crate::protocols::setups;
 use crate::scenario::condition::Measured;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Node, Table};
+use crate::scenario::document::{Item, Table};
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::limits::{Figure, Limit, LimitValue};
 use crate::scenario::types::Span;
@@ -62,7 +62,7 @@ impl Build<'_> {
     }
 
     /// The measure of this name, if the scenario can record it. Complains if not.
-    fn measure_named(&mut self, name: &str, node: &Node) -> Option<&'static Definition> {
+    fn measure_named(&mut self, name: &str, node: &Item) -> Option<&'static Definition> {
         let fits = |definition: &&Definition| {
             definition.parts(name).is_some_and(|parts| self.are_there(definition, &parts))
         };

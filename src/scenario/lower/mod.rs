@@ -29,7 +29,7 @@ pub(crate) use names::in_capitals;
 pub use steps::made_label as made_step_label;
 
 use super::diagnose::Mistakes;
-use super::document::{Node, Span, Table};
+use super::document::{Item, Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
@@ -45,7 +45,7 @@ pub fn lower(
     out: &mut Mistakes,
     read_file: &ReadFile<'_>,
 ) -> Plan {
-    let text = |key| root.get(key).and_then(Node::text);
+    let text = |key| root.get(key).and_then(Item::text);
     let duration = text("duration").and_then(|t| values::interval(t).ok());
     let plan = Plan {
         title: text("title").unwrap_or_default().to_string(),

@@ -4,7 +4,7 @@
 use super::Build;
 use crate::base::{SimDuration, SimTime};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::Node;
+use crate::scenario::document::Item;
 use crate::scenario::expectation::Moment;
 use crate::scenario::fault::{FaultPlan, FaultSchedule};
 use crate::scenario::types::{DurationRange, FaultRef, StepRef};
@@ -49,7 +49,7 @@ impl Build<'_> {
 
     /// A goal whose deadline is after the end of the run is never judged; one whose deadline may be is not
     /// judged in some runs.
-    pub(super) fn deadline(&mut self, after: Moment, length: SimDuration, node: &Node) {
+    pub(super) fn deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
         let Some(when) = self.when(after) else { return };
         let end = SimTime::ZERO + self.plan.duration;
         let deadline = when.earliest + length;
@@ -67,7 +67,7 @@ impl Build<'_> {
     }
 
     /// `heal`, `heal of LABEL`, a label, or a time.
-    pub(super) fn moment(&mut self, node: &Node) -> Option<Moment> {
+    pub(super) fn moment(&mut self, node: &Item) -> Option<Moment> {
         let text = node.text()?.trim();
         if text == "heal" {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
@@ -105,7 +105,7 @@ impl Build<'_> {
         }
     }
 
-    fn heal_of(&mut self, label: &str, node: &Node) -> Option<Moment> {
+    fn heal_of(&mut self, label: &str, node: &Item) -> Option<Moment> {
         let Some(&fault) = self.fault_labels.get(label) else {
             self.unknown_moment(label, node);
             return None;
@@ -117,7 +117,7 @@ impl Build<'_> {
         Some(Moment::FaultHeals(fault))
     }
 
-    fn unknown_moment(&mut self, text: &str, node: &Node) {
+    fn unknown_moment(&mut self, text: &str, node: &Item) {
         let labels: Vec<&str> =
             self.fault_labels.keys().chain(self.step_labels.keys()).map(String::as_str).collect();
         let mistake = Mistake::new(node.span, format!("unknown moment `{text}`"));

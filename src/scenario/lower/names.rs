@@ -4,7 +4,7 @@ use super::Build;
 use crate::net::SubnetId;
 use crate::protocols::setups;
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Node, Span, Table, text_node};
+use crate::scenario::document::{Item, Span, Table, text_node};
 use crate::scenario::expand;
 use crate::scenario::target::{Choose, HostTarget};
 use crate::scenario::types::HostRef;
@@ -17,7 +17,7 @@ const LISTED: usize = 24;
 
 impl Build<'_> {
     /// A set of hosts that may be drawn from: `one of wins-*`.
-    pub(crate) fn target(&mut self, node: &Node) -> Option<HostTarget> {
+    pub(crate) fn target(&mut self, node: &Item) -> Option<HostTarget> {
         let mut hosts = BTreeSet::new();
         let mut choose = Choose::All;
         let mut failed = false;
@@ -47,7 +47,7 @@ impl Build<'_> {
     }
 
     /// A set of hosts, all of it.
-    pub(crate) fn host_set(&mut self, node: &Node) -> Vec<HostRef> {
+    pub(crate) fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
         let Some(target) = self.target(node) else { return Vec::new() };
         let message = match target.choose {
             Choose::All => return target.hosts,
@@ -59,7 +59,7 @@ impl Build<'_> {
     }
 
     /// Hosts of a step: names, or whoever owns something, but nobody drawn.
-    pub(crate) fn step_hosts(&mut self, node: &Node) -> Option<HostTarget> {
+    pub(crate) fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.choose, Choose::One | Choose::Half | Choose::Count(_)) {
             let message = "only faults are drawn from a set";
@@ -153,7 +153,7 @@ impl Build<'_> {
     }
 
     /// One host by its name.
-    pub(crate) fn host(&mut self, node: &Node) -> Option<HostRef> {
+    pub(crate) fn host(&mut self, node: &Item) -> Option<HostRef> {
         let text = node.text()?;
         let found = self.hosts_by_name.get(text).copied();
         if found.is_none() {
@@ -163,7 +163,7 @@ impl Build<'_> {
     }
 
     /// An address, written as such or as the host that has it.
-    pub(crate) fn address_of(&mut self, node: &Node) -> Option<(Ipv4Addr, Option<HostRef>)> {
+    pub(crate) fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostRef>)> {
         let text = node.text()?;
         let server = setups().find_map(|setup| setup.virtual_server(&self.plan, text));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
@@ -184,7 +184,7 @@ impl Build<'_> {
     }
 
     /// Addresses in a list; a pattern stands for the addresses of its hosts.
-    pub(crate) fn addresses_of(&mut self, items: &[Node]) -> Vec<Ipv4Addr> {
+    pub(crate) fn addresses_of(&mut self, items: &[Item]) -> Vec<Ipv4Addr> {
         let mut addresses = Vec::new();
         for node in items {
             match node.text() {

@@ -4,7 +4,7 @@ use super::Build;
 use crate::base::{Odds, SimDuration};
 use crate::net::{LinkId, MediumConfig, Prefix, RouterConfig, RouterId, SubnetId};
 use crate::scenario::diagnose::{Basis, Mistake};
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::types::DurationRange;
 use crate::scenario::values;
 use crate::scenario::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
@@ -23,7 +23,7 @@ impl Build<'_> {
                 continue;
             }
             let node = entry.node.or_key("network");
-            let cidr = node.and_then(Node::text).and_then(|t| values::cidr(t).ok());
+            let cidr = node.and_then(Item::text).and_then(|t| values::cidr(t).ok());
             // A placeholder keeps the name known; its mistake has been reported.
             let Some(prefix) = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)) else { continue };
             let fallback = DurationRange::fixed(SimDuration::from_micros(100));
@@ -112,7 +112,7 @@ impl Build<'_> {
     }
 
     /// The router a link ends at: the one named, or the only one of a subnet, made if there is none.
-    fn link_end(&mut self, node: &Node) -> Option<RouterId> {
+    fn link_end(&mut self, node: &Item) -> Option<RouterId> {
         let name = node.text()?;
         if let Some(i) = self.plan.routers.iter().position(|r| r.name == name) {
             return Some(RouterId(i as u32));
@@ -173,7 +173,7 @@ impl Build<'_> {
     }
 
     /// The places, among these names, of those that a value names.
-    pub(crate) fn refs(&mut self, node: &Node, what: &str, names: &[String]) -> Vec<u32> {
+    pub(crate) fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
         if node.items().is_empty() {
             self.mistake(node.span, format!("this names no {what}"));
         }
@@ -184,7 +184,7 @@ impl Build<'_> {
     /// The place of the one that a text names. `none` is what is said where there are none at all.
     pub(crate) fn one_of(
         &mut self,
-        node: &Node,
+        node: &Item,
         what: &str,
         names: &[String],
         none: &str,
@@ -199,7 +199,7 @@ impl Build<'_> {
     }
 
     /// The subnet a value names.
-    pub(crate) fn subnet(&mut self, node: &Node) -> Option<SubnetId> {
+    pub(crate) fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
         self.subnet_named(node.text()?).or_else(|| {
             let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
             self.one_of(node, "subnet", &names, "subnets: ").map(SubnetId)

@@ -9,7 +9,7 @@ use crate::registry::{
     KeyPath, PassedOver, PathError, REG_QWORD, RegFile, RegMistake, Value as Data, reg_file_text,
 };
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Node, Span, Table, Value};
+use crate::scenario::document::{Item, Span, Table, Toml};
 use crate::scenario::registry_file::RegistryFile;
 use crate::scenario::types::{DurationRange, HostRef};
 use crate::scenario::values;
@@ -43,7 +43,7 @@ const REG_MISTAKES_SHOWN: usize = 5;
 
 impl Build<'_> {
     /// The path of a key, relative to HKLM.
-    pub(crate) fn registry_key(&mut self, node: &Node) -> Option<KeyPath> {
+    pub(crate) fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
         let text = node.text()?;
         let error = match KeyPath::parse(text) {
             Ok(key) => return Some(key.in_current_control_set()),
@@ -66,25 +66,25 @@ impl Build<'_> {
     }
 
     /// The data of a value: a number, a text, a list of texts, or a table for the other kinds.
-    pub(crate) fn registry_data(&mut self, node: &Node) -> Option<Data> {
+    pub(crate) fn registry_data(&mut self, node: &Item) -> Option<Data> {
         let data = match &node.value {
-            Value::Integer(Some(n)) => u32::try_from(*n).ok().map(Data::Dword),
-            Value::Text(text) => Some(Data::sz(text)),
-            Value::List(items) => {
-                let texts: Option<Vec<&str>> = items.iter().map(Node::text).collect();
+            Toml::Integer(Some(n)) => u32::try_from(*n).ok().map(Data::Dword),
+            Toml::Text(text) => Some(Data::sz(text)),
+            Toml::List(items) => {
+                let texts: Option<Vec<&str>> = items.iter().map(Item::text).collect();
                 let sound = |t: &Vec<&str>| t.iter().all(|s| !s.is_empty() && !s.contains('\0'));
                 texts.filter(sound).map(Data::multi_sz)
             }
-            Value::Table(table) => match table.entries.as_slice() {
+            Toml::Table(table) => match table.entries.as_slice() {
                 [one] if one.key == "hex" => {
                     one.node.text().and_then(hex).map(|b| Data::binary(&b))
                 }
                 [one] if one.key == "expand" => one.node.text().map(Data::expand_sz),
                 [one] if one.key == "qword" => {
                     let number = match &one.node.value {
-                        Value::Integer(Some(n)) => u64::try_from(*n).ok(),
+                        Toml::Integer(Some(n)) => u64::try_from(*n).ok(),
                         // TOML's numbers end at half of what fits.
-                        Value::Text(text) => text.parse().ok().or_else(|| {
+                        Toml::Text(text) => text.parse().ok().or_else(|| {
                             let digits = text.strip_prefix("0x")?;
                             u64::from_str_radix(digits, 16).ok()
                         }),
@@ -105,7 +105,7 @@ impl Build<'_> {
             let mistake = Mistake::new(node.span, "this is no data of a registry value");
             let mistake = mistake.note(format!("write {DATA}"));
             self.out.add(match node.value {
-                Value::Table(_) => mistake.note(RARE_DATA),
+                Toml::Table(_) => mistake.note(RARE_DATA),
                 _ => mistake,
             });
         }
@@ -113,7 +113,7 @@ impl Build<'_> {
     }
 
     /// A `.reg` file, or the text itself if it has several lines. Every line that is wrong is named.
-    pub(crate) fn reg_text(&mut self, node: &Node) -> Option<RegistryFile> {
+    pub(crate) fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
         let inline = own.contains('\n');
         let (path, text) = match inline {
@@ -145,7 +145,7 @@ impl Build<'_> {
     /// A mistake or remark in a line of a `.reg` text: of its file, or of the scenario if it stands there.
     pub(crate) fn in_reg_text(
         &self,
-        node: &Node,
+        node: &Item,
         file: &RegistryFile,
         line: u32,
         message: String,
@@ -156,7 +156,7 @@ impl Build<'_> {
         }
     }
 
-    fn reg_mistakes(&mut self, node: &Node, file: &RegistryFile, mistakes: &[RegMistake]) {
+    fn reg_mistakes(&mut self, node: &Item, file: &RegistryFile, mistakes: &[RegMistake]) {
         let name = match file.path.is_empty() {
             true => "the text".to_string(),
             false => format!("`{}`", file.path),
@@ -197,7 +197,7 @@ impl Build<'_> {
 
     /// The services and programs of a host entry.
     pub(crate) fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
-        let Some(list) = table.get("service").and_then(Node::table) else { return Vec::new() };
+        let Some(list) = table.get("service").and_then(Item::table) else { return Vec::new() };
         let mut programs: Vec<ProgramSpec> = Vec::new();
         for entry in &list.entries {
             let Some(table) = entry.node.table() else { continue };
@@ -245,7 +245,7 @@ impl Build<'_> {
         Some((key?, table.text("value").unwrap_or_default().to_string(), data?))
     }
 
-    fn program_write(&mut self, node: &Node) -> Option<ProgramWrite> {
+    fn program_write(&mut self, node: &Item) -> Option<ProgramWrite> {
         let table = node.table()?;
         if table.get("key").is_some() == table.get("file").is_some() {
             self.mistake(node.span, "write either `key` or `file`");
@@ -273,10 +273,10 @@ impl Build<'_> {
 }
 
 /// The number of a kind of values: itself, or the kind's name.
-fn kind_number(node: &Node) -> Option<u32> {
+fn kind_number(node: &Item) -> Option<u32> {
     match &node.value {
-        Value::Integer(Some(n)) => u32::try_from(*n).ok(),
-        Value::Text(name) => KINDS.iter().position(|kind| kind == name).map(|at| at as u32),
+        Toml::Integer(Some(n)) => u32::try_from(*n).ok(),
+        Toml::Text(name) => KINDS.iter().position(|kind| kind == name).map(|at| at as u32),
         _ => None,
     }
 }

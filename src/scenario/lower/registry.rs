@@ -4,7 +4,7 @@
 use super::Build;
 use crate::protocols::setups;
 use crate::registry::services::{
-    ADDRESS_KEY, ParameterMistake, Place, ServiceEntry, StartType, Unread,
+    ADDRESS_KEY, ParameterMistake, ServiceEntry, ServiceKey, StartType, Unread,
 };
 use crate::registry::{KeyPath, Registry, Value};
 use crate::scenario::diagnose::{Mistake, nearest};
@@ -61,7 +61,7 @@ impl Build<'_> {
     }
 
     /// What a service does not read although it is there: misspelt, in another key, or not modelled.
-    pub(crate) fn unread(&mut self, said: &Values<'_>, service: &'static Place) {
+    pub(crate) fn unread(&mut self, said: &Values<'_>, service: &'static ServiceKey) {
         let (origin, registry) = (said.origin, &said.registry);
         for Unread { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());

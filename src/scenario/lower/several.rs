@@ -3,7 +3,7 @@
 
 use super::Build;
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Node, Table, Value};
+use crate::scenario::document::{Entry, Item, Table, Toml};
 use crate::scenario::language::{EACH_OF, FAULT};
 use crate::scenario::plan::Plan;
 use crate::scenario::types::{BundlePlan, BundleRef};
@@ -15,7 +15,7 @@ fn is_shared(entry: &Entry) -> bool {
 
 impl Build<'_> {
     /// The faults or steps of the file one by one, and which of them share an entry.
-    pub(super) fn one_by_one(&mut self, key: &str) -> Vec<(Node, Option<BundleRef>)> {
+    pub(super) fn one_by_one(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
         let mut all = Vec::new();
         for (node, table) in self.listed(key) {
             let Some(each) = table.get(EACH_OF) else {
@@ -46,7 +46,7 @@ impl Build<'_> {
             all.extend(parts().map(|(span, part)| {
                 let taken = shared.clone().filter(|entry| takes(part, table, entry));
                 let entries = part.entries.iter().chain(taken).cloned().collect();
-                (Node { span, value: Value::Table(Table { entries }) }, Some(bundle))
+                (Item { span, value: Toml::Table(Table { entries }) }, Some(bundle))
             }));
         }
         all
@@ -56,7 +56,7 @@ impl Build<'_> {
     /// are known; one that means something else too is a mistake.
     pub(super) fn name_bundles(&mut self) {
         let entries = self.listed("fault").into_iter().chain(self.listed("step"));
-        let given: Vec<Option<&Node>> = entries
+        let given: Vec<Option<&Item>> = entries
             .filter(|(_, table)| table.get(EACH_OF).is_some())
             .map(|(_, table)| table.get("label"))
             .collect();
@@ -78,7 +78,7 @@ impl Build<'_> {
     }
 
     /// Several faults or steps have no moment in common.
-    pub(super) fn no_moment(&mut self, bundle: usize, label: &str, node: &Node) {
+    pub(super) fn no_moment(&mut self, bundle: usize, label: &str, node: &Item) {
         let parts = self.plan.parts_of(BundleRef(bundle as u32));
         let message = format!("`{label}` stands for several, each with a time of its own");
         let mistake = Mistake::new(node.span, message).hint("name one of them, or write a time");

@@ -2,7 +2,7 @@
 
 use super::Build;
 use crate::protocols::words;
-use crate::scenario::document::{Entry, Table, Value, write_value};
+use crate::scenario::document::{Entry, Table, Toml, write_value};
 use crate::scenario::word::{Of, Read, Word};
 
 impl Build<'_> {
@@ -10,7 +10,7 @@ impl Build<'_> {
     pub(super) fn word<T>(&mut self, table: &Table, of: Of<T>) -> Option<T> {
         let known = |entry: &Entry| words(of).find(|word| word.key.name == entry.key);
         let (entry, word) = table.entries.iter().find_map(|entry| Some((entry, known(entry)?)))?;
-        if matches!(entry.node.value, Value::Switch(false)) {
+        if matches!(entry.node.value, Toml::Switch(false)) {
             let message = format!("`{} = false` says nothing", entry.key);
             self.out.refuse(entry.node.span, message, "write true, or leave it out");
             return None;

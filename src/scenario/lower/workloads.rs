@@ -2,7 +2,7 @@
 
 use super::Build;
 use crate::base::SimDuration;
-use crate::scenario::document::Node;
+use crate::scenario::document::Item;
 use crate::scenario::values;
 use crate::scenario::workload::{ProbePlan, WorkloadPlan};
 
@@ -42,7 +42,7 @@ impl Build<'_> {
     }
 
     /// A duration that must not be longer than the run.
-    pub(super) fn within_run(&mut self, d: SimDuration, node: &Node) {
+    pub(super) fn within_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
             let end = self.plan.duration;
             let message = format!("{d} is longer than the run");

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 /// One entry of a recording.
 #[derive(Debug)]
-pub enum Entry<'a> {
+pub enum RecordingEntry<'a> {
     /// An input.
     Input {
         /// Counted from 1.
@@ -30,7 +30,7 @@ pub enum Entry<'a> {
 #[derive(Debug)]
 pub struct Recording {
     /// What it begins with.
-    pub header: Header,
+    pub header: RecordingHeader,
     bytes: Vec<u8>,
     store: Range<usize>,
     journal: Range<usize>,
@@ -39,16 +39,16 @@ pub struct Recording {
 }
 
 /// Why bytes are not what was asked for.
-enum Unread {
+enum BadEntry {
     /// The recording ends before it.
     Short,
     Damaged(&'static str),
 }
 
-impl Misread for Unread {
+impl Misread for BadEntry {
     const HIGHEST_FIRST: bool = false;
-    fn truncated(_: usize) -> Unread {
-        Unread::Short
+    fn truncated(_: usize) -> BadEntry {
+        BadEntry::Short
     }
 }
 
@@ -66,14 +66,15 @@ impl Recording {
             None => return Err(RecordingError::Foreign),
         }
         let damaged = |at: usize, why| RecordingError::Damaged { input: 0, at: at as u64, why };
-        let short = |_: Unread| damaged(bytes.len(), "its beginning is cut off");
+        let short = |_: BadEntry| damaged(bytes.len(), "its beginning is cut off");
         let mut reader = ByteReader::new(&bytes);
         let length = reader.take(MAGIC.len() + 1).and_then(|_| reader.u32()).map_err(short)?;
         if length > HEADER_MAX {
             return Err(damaged(reader.at(), "its header claims a megabyte"));
         }
-        let header: Header = serde_json::from_slice(reader.take(length as usize).map_err(short)?)
-            .map_err(|_| damaged(reader.at(), "its header does not read"))?;
+        let header: RecordingHeader =
+            serde_json::from_slice(reader.take(length as usize).map_err(short)?)
+                .map_err(|_| damaged(reader.at(), "its header does not read"))?;
         let mut content = |digest: u64| {
             let length = reader.u64().map_err(short)?.try_into().unwrap_or(usize::MAX);
             let start = reader.at();
@@ -106,11 +107,11 @@ impl Recording {
     ///
     /// # Errors
     /// A byte of it, or of an entry before it, was changed.
-    pub fn next_entry(&mut self) -> Result<Entry<'_>, RecordingError> {
+    pub fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
         let (input, at) = (self.so_far.inputs + 1, self.at as u64);
         self.entry().or_else(|unread| match unread {
-            Unread::Short => Ok(Entry::CutOff),
-            Unread::Damaged(why) => Err(RecordingError::Damaged { input, at, why }),
+            BadEntry::Short => Ok(RecordingEntry::CutOff),
+            BadEntry::Damaged(why) => Err(RecordingError::Damaged { input, at, why }),
         })
     }
 
@@ -119,16 +120,16 @@ impl Recording {
         (self.so_far.inputs, self.so_far.time)
     }
 
-    fn entry(&mut self) -> Result<Entry<'_>, Unread> {
+    fn entry(&mut self) -> Result<RecordingEntry<'_>, BadEntry> {
         let (bytes, so_far) = (&self.bytes[self.at..], &mut self.so_far);
-        let changed = Unread::Damaged("it is not what was written");
-        let r = &mut ByteReader::<Unread>::new(bytes);
+        let changed = BadEntry::Damaged("it is not what was written");
+        let r = &mut ByteReader::<BadEntry>::new(bytes);
         let kind = r.u8()?;
         if kind == END {
             let end =
                 End { inputs: r.u64()?, digest: r.u64()?, store_len: r.u64()?, store: r.u64()? };
             let is_sound = so_far.check(&bytes[..r.at()]) == r.u32()?;
-            return is_sound.then_some(Entry::End(end)).ok_or(changed);
+            return is_sound.then_some(RecordingEntry::End(end)).ok_or(changed);
         }
         so_far.time = SimTime(so_far.time.0.saturating_add(varint(r)?));
         if kind & WALL_CHANGED != 0 {
@@ -143,11 +144,11 @@ impl Recording {
         so_far.inputs += 1;
         let wall = WallTime(so_far.time.0.wrapping_add(so_far.offset as u64));
         let now = Now { time: so_far.time, wall };
-        Ok(Entry::Input { number: so_far.inputs, now, input, digest })
+        Ok(RecordingEntry::Input { number: so_far.inputs, now, input, digest })
     }
 }
 
-fn input<'a>(kind: u8, r: &mut ByteReader<'a, Unread>) -> Result<HostInput<'a>, Unread> {
+fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>, BadEntry> {
     Ok(match kind {
         START => HostInput::Start,
         STOP => HostInput::Stop,
@@ -170,17 +171,17 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, Unread>) -> Result<HostInput<'a>, 
         BACKUP_FAILED => HostInput::BackupDone { ok: false },
         BOOT => HostInput::Boot,
         STATICS => HostInput::Statics { text: counted(r)? },
-        _ => return Err(Unread::Damaged("no such kind of input")),
+        _ => return Err(BadEntry::Damaged("no such kind of input")),
     })
 }
 
 /// Bytes after their length.
-fn counted<'a>(r: &mut ByteReader<'a, Unread>) -> Result<&'a [u8], Unread> {
+fn counted<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], BadEntry> {
     let length = varint(r)?;
-    if length > INPUT_MAX { Err(Unread::Short) } else { r.take(length as usize) }
+    if length > INPUT_MAX { Err(BadEntry::Short) } else { r.take(length as usize) }
 }
 
-fn varint(r: &mut ByteReader<'_, Unread>) -> Result<u64, Unread> {
+fn varint(r: &mut ByteReader<'_, BadEntry>) -> Result<u64, BadEntry> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
         let byte = r.u8()?;

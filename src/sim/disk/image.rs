@@ -5,7 +5,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 /// Bytes of a file that are made only when somebody reads them. They are the same each time.
-pub trait Content: Any + Send + Sync {
+pub trait LazyContent: Any + Send + Sync {
     /// How many there are.
     fn size(&self) -> u64;
     /// All of them.
@@ -17,28 +17,28 @@ type Page = Arc<[u8]>;
 
 /// A file's bytes, sparse.
 #[derive(Default, Clone)]
-pub(super) struct Image {
+pub(super) struct FileImage {
     pub(super) len: u64,
     pages: Vec<Option<Page>>,
     /// What the bytes are made from, as long as no page is there.
-    content: Option<Arc<dyn Content>>,
+    content: Option<Arc<dyn LazyContent>>,
 }
 
-impl Image {
-    pub(super) fn of(bytes: &[u8]) -> Image {
-        let mut image = Image::default();
+impl FileImage {
+    pub(super) fn of(bytes: &[u8]) -> FileImage {
+        let mut image = FileImage::default();
         image.set_len(bytes.len() as u64);
         image.write(0, bytes);
         image
     }
 
     /// Bytes that are made when somebody reads or changes them.
-    pub(super) fn later(content: Arc<dyn Content>) -> Image {
-        Image { len: content.size(), pages: Vec::new(), content: Some(content) }
+    pub(super) fn later(content: Arc<dyn LazyContent>) -> FileImage {
+        FileImage { len: content.size(), pages: Vec::new(), content: Some(content) }
     }
 
     /// What it was made from, if nobody has changed it since.
-    pub(super) fn content(&self) -> Option<Arc<dyn Content>> {
+    pub(super) fn content(&self) -> Option<Arc<dyn LazyContent>> {
         self.content.clone()
     }
 
@@ -51,7 +51,7 @@ impl Image {
     fn make(&mut self) {
         if let Some(content) = self.content.take() {
             self.len = 0;
-            *self = Image::of(&content.bytes());
+            *self = FileImage::of(&content.bytes());
         }
     }
 

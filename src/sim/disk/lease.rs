@@ -4,7 +4,7 @@
 //! mounted. Files opened under it answer like those of a host's own disk until the lease ends; from then on
 //! every call through them fails, whoever holds the disk now.
 
-use super::{Change, Disk, DiskFile, State};
+use super::{Disk, DiskChange, DiskFile, DiskState};
 use crate::base::{SimDuration, SimTime};
 use std::io;
 
@@ -185,7 +185,7 @@ impl Disk {
     }
 }
 
-impl State {
+impl DiskState {
     /// Whether a handle opened under this lease may be used.
     pub(super) fn leased(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
@@ -203,8 +203,8 @@ impl State {
         while let Some(mut op) = self.journal.pop_back_if(|op| op.times.is_none()) {
             op.undo(&mut self.files);
             dropped += match &op.change {
-                Change::Write { new, .. } => new.len(),
-                Change::Replace { new, .. } => new.len as usize,
+                DiskChange::Write { new, .. } => new.len(),
+                DiskChange::Replace { new, .. } => new.len as usize,
                 _ => 0,
             };
         }

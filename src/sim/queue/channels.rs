@@ -13,18 +13,18 @@ use crate::base::{ChannelId, Event, SimDuration};
 const AHEAD: u32 = 8;
 
 /// Time and id: what orders events.
-type Key = (u64, u64);
+type OrderKey = (u64, u64);
 
 /// The key of a channel without events. No event has it: ids end before.
-const NOTHING: Key = (u64::MAX, u64::MAX);
+const NOTHING: OrderKey = (u64::MAX, u64::MAX);
 
 /// All channels of a store.
 #[derive(Default, Debug)]
 pub struct Channels {
-    channels: Vec<Channel>,
+    channels: Vec<QueueChannel>,
     /// The tournament: the least of all at 1, the lesser of `2 n` and `2 n + 1` at n, the channels
     /// themselves in the upper half.
-    heads: Vec<(Key, u32)>,
+    heads: Vec<(OrderKey, u32)>,
     events: usize,
 }
 
@@ -40,18 +40,18 @@ pub enum Pushed {
 }
 
 #[derive(Debug)]
-struct Channel {
+struct QueueChannel {
     delay: SimDuration,
     head: u32,
     tail: u32,
     /// The key of the last event, if there is one.
-    last: Key,
+    last: OrderKey,
 }
 
 impl Channels {
     /// Makes a channel.
     pub fn add(&mut self, delay: SimDuration) -> ChannelId {
-        self.channels.push(Channel { delay, head: 0, tail: 0, last: NOTHING });
+        self.channels.push(QueueChannel { delay, head: 0, tail: 0, last: NOTHING });
         let leaves = self.channels.len().next_power_of_two();
         if self.heads.len() < 2 * leaves {
             let old = self.heads.len() / 2;
@@ -132,7 +132,7 @@ impl Channels {
 
     /// Plays the tournament again where this channel takes part.
     #[inline(always)]
-    fn set_head(&mut self, channel: u32, key: Key) {
+    fn set_head(&mut self, channel: u32, key: OrderKey) {
         let heads = &mut self.heads[..];
         let mut at = heads.len() / 2 + channel as usize;
         let mut best = (key, channel);
@@ -158,13 +158,13 @@ impl Channels {
 
     /// Bytes held, without the events.
     pub fn bytes(&self) -> usize {
-        self.channels.capacity() * size_of::<Channel>()
-            + self.heads.capacity() * size_of::<(Key, u32)>()
+        self.channels.capacity() * size_of::<QueueChannel>()
+            + self.heads.capacity() * size_of::<(OrderKey, u32)>()
     }
 }
 
 /// A key as one number: compared without a branch, which would be mispredicted half of the time.
 #[inline(always)]
-fn whole((time, id): Key) -> u128 {
+fn whole((time, id): OrderKey) -> u128 {
     u128::from(time) << 64 | u128::from(id)
 }

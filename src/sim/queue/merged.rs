@@ -13,7 +13,7 @@
 use super::channels::{Channels, Pushed};
 use super::chunks::{Chunks, NONE};
 use super::ring::{Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
-use super::wheel::{Timers, Was};
+use super::wheel::{TimerWheel, Was};
 use super::{Queue, QueueMemory};
 use crate::base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 use std::cmp::Reverse;
@@ -48,10 +48,10 @@ pub struct Merged {
     /// Nothing in the rings lies before this time.
     horizon: u64,
     /// The least of late events, late timers and channels.
-    side: Side,
+    side: LeastAside,
     rings: Rings,
     chunks: Chunks,
-    timers: Timers,
+    timers: TimerWheel,
     channels: Channels,
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
     /// Events in the rings and in the run.
@@ -79,21 +79,22 @@ pub struct Tuning {
 
 /// The least of what is not in the run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct Side {
+struct LeastAside {
     time: u64,
     id: u64,
-    source: Source,
+    source: EventSource,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Source {
+enum EventSource {
     Event,
     Timer,
     Channel,
     Nowhere,
 }
 
-const NO_SIDE: Side = Side { time: u64::MAX, id: u64::MAX, source: Source::Nowhere };
+const NO_SIDE: LeastAside =
+    LeastAside { time: u64::MAX, id: u64::MAX, source: EventSource::Nowhere };
 
 /// What was executed since the width was last thought about.
 #[derive(Copy, Clone, Default, Debug)]
@@ -121,7 +122,7 @@ impl Default for Merged {
             side: NO_SIDE,
             rings: Rings::new(SHIFT_FIRST, 0),
             chunks: Chunks::default(),
-            timers: Timers::default(),
+            timers: TimerWheel::default(),
             channels: Channels::default(),
             late: BinaryHeap::new(),
             stored: 0,
@@ -159,7 +160,7 @@ impl Queue for Merged {
     #[inline(always)]
     fn push_on(&mut self, channel: ChannelId, event: Event) {
         match self.channels.push(channel, event, &mut self.chunks) {
-            Pushed::First => self.offer(event.time.0, event.id.0, Source::Channel),
+            Pushed::First => self.offer(event.time.0, event.id.0, EventSource::Channel),
             Pushed::Behind => {}
             Pushed::OutOfOrder => self.push(event),
         }
@@ -173,7 +174,7 @@ impl Queue for Merged {
     fn arm(&mut self, timer: TimerId, at: SimTime, id: EventId) {
         self.cancel(timer);
         if self.timers.arm(timer.0, at.0, id.0, &mut self.rings) {
-            self.offer(at.0, id.0, Source::Timer);
+            self.offer(at.0, id.0, EventSource::Timer);
             self.came_late();
         } else {
             self.horizon = self.horizon.min(at.0);
@@ -244,7 +245,7 @@ impl Queue for Merged {
     fn next_time(&mut self) -> Option<SimTime> {
         loop {
             let Some(&key) = self.run.get(self.run_at) else {
-                let aside = self.side.source != Source::Nowhere;
+                let aside = self.side.source != EventSource::Nowhere;
                 if self.side.time < self.horizon {
                     return Some(SimTime(self.side.time));
                 }
@@ -286,7 +287,7 @@ impl Merged {
     #[inline(never)]
     fn push_late(&mut self, event: Event) {
         self.late.push(Reverse((event.time.0, event.id.0, event.target.0, event.payload)));
-        self.offer(event.time.0, event.id.0, Source::Event);
+        self.offer(event.time.0, event.id.0, EventSource::Event);
         self.came_late();
     }
 
@@ -297,9 +298,9 @@ impl Merged {
 
     /// Remembers a new head of the side stores if it is the least.
     #[inline(always)]
-    fn offer(&mut self, time: u64, id: u64, source: Source) {
+    fn offer(&mut self, time: u64, id: u64, source: EventSource) {
         if (time, id) < (self.side.time, self.side.id) {
-            self.side = Side { time, id, source };
+            self.side = LeastAside { time, id, source };
         }
     }
 
@@ -307,14 +308,17 @@ impl Merged {
     #[inline(always)]
     fn look_aside(&mut self) {
         let (time, id) = self.channels.first();
-        let source =
-            if time == u64::MAX && id == u64::MAX { Source::Nowhere } else { Source::Channel };
-        self.side = Side { time, id, source };
+        let source = if time == u64::MAX && id == u64::MAX {
+            EventSource::Nowhere
+        } else {
+            EventSource::Channel
+        };
+        self.side = LeastAside { time, id, source };
         if let Some(&Reverse((time, id, _, _))) = self.late.peek() {
-            self.offer(time, id, Source::Event);
+            self.offer(time, id, EventSource::Event);
         }
         if let Some((time, id)) = self.timers.first_late() {
-            self.offer(time, id, Source::Timer);
+            self.offer(time, id, EventSource::Timer);
         }
     }
 
@@ -323,7 +327,7 @@ impl Merged {
         if self.side.time > end.0 {
             return None;
         }
-        if self.side.source == Source::Channel {
+        if self.side.source == EventSource::Channel {
             self.last = self.side.time;
             let event = self.channels.pop(&mut self.chunks, touch);
             self.look_aside();
@@ -337,9 +341,9 @@ impl Merged {
     fn pop_late(&mut self) -> Option<Event> {
         let together = self.late.len() + self.timers.late();
         let event = match self.side.source {
-            Source::Nowhere | Source::Channel => return None,
-            Source::Timer => self.timers.pop_late(),
-            Source::Event => {
+            EventSource::Nowhere | EventSource::Channel => return None,
+            EventSource::Timer => self.timers.pop_late(),
+            EventSource::Event => {
                 let Reverse((time, id, target, payload)) = self.late.pop()?;
                 let (time, id) = (SimTime(time), EventId(id));
                 Event { time, id, target: ActorId(target), payload }

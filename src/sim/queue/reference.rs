@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 #[derive(Default, Debug)]
 pub struct Reference {
     pending: BTreeMap<(SimTime, EventId), (ActorId, u32, Option<TimerId>)>,
-    timers: Vec<Timer>,
+    timers: Vec<ReferenceTimer>,
     channels: Vec<SimDuration>,
 }
 
 #[derive(Debug)]
-struct Timer {
+struct ReferenceTimer {
     target: ActorId,
     payload: u32,
     armed: Option<(SimTime, EventId)>,
@@ -40,7 +40,7 @@ impl Queue for Reference {
     }
 
     fn new_timer(&mut self, target: ActorId, payload: u32) -> TimerId {
-        self.timers.push(Timer { target, payload, armed: None });
+        self.timers.push(ReferenceTimer { target, payload, armed: None });
         TimerId(self.timers.len() as u32 - 1)
     }
 
@@ -86,7 +86,7 @@ impl Queue for Reference {
             event_bytes: self.pending.len() * 2 * size_of::<Event>(),
             timers: self.timers.len(),
             timers_armed,
-            timer_bytes: self.timers.capacity() * size_of::<Timer>(),
+            timer_bytes: self.timers.capacity() * size_of::<ReferenceTimer>(),
             channels: self.channels.len(),
             channel_bytes: self.channels.capacity() * size_of::<SimDuration>(),
             fixed_bytes: 0,

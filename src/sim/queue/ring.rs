@@ -22,7 +22,7 @@ pub const SHIFT_MAX: u32 = 32;
 
 /// One ring.
 #[derive(Debug)]
-pub struct Level {
+pub struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
     lists: Box<[u32; BUCKETS as usize]>,
     words: [u64; WORDS],
@@ -38,12 +38,12 @@ pub struct Rings {
     shift: u32,
     /// The first finest bucket not opened yet.
     next: u64,
-    levels: Vec<Level>,
+    levels: Vec<RingLevel>,
 }
 
 /// Which bucket of which ring.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Place {
+pub struct RingPlace {
     pub level: usize,
     pub index: usize,
 }
@@ -51,9 +51,9 @@ pub struct Place {
 /// The contents of a bucket: its bag and its list.
 pub type Contents = (u32, u32);
 
-impl Level {
-    fn new(end: u64) -> Level {
-        Level {
+impl RingLevel {
+    fn new(end: u64) -> RingLevel {
+        RingLevel {
             bags: Box::new([0; BUCKETS as usize]),
             lists: Box::new([NONE; BUCKETS as usize]),
             words: [0; WORDS],
@@ -112,7 +112,7 @@ impl Rings {
     /// Empty rings with buckets of 2^shift nanoseconds, opened up to `time`.
     pub fn new(shift: u32, time: u64) -> Rings {
         let next = time >> shift;
-        Rings { shift, next, levels: vec![Level::new(end_above(next))] }
+        Rings { shift, next, levels: vec![RingLevel::new(end_above(next))] }
     }
 
     /// The width's logarithm.
@@ -138,24 +138,24 @@ impl Rings {
 
     /// The bucket of a time that is not open.
     #[inline(always)]
-    pub fn place(&mut self, time: u64) -> Place {
+    pub fn place(&mut self, time: u64) -> RingPlace {
         let number = time >> self.shift;
         if number < self.levels[0].end {
-            return Place { level: 0, index: number as usize & MASK };
+            return RingPlace { level: 0, index: number as usize & MASK };
         }
         self.place_far(number)
     }
 
-    fn place_far(&mut self, mut number: u64) -> Place {
+    fn place_far(&mut self, mut number: u64) -> RingPlace {
         let mut level = 0;
         loop {
             if level == self.levels.len() {
                 let below = self.levels[level - 1].end;
                 assert!(level < LEVELS_MAX, "rings span all of time");
-                self.levels.push(Level::new(end_above(below >> COARSER)));
+                self.levels.push(RingLevel::new(end_above(below >> COARSER)));
             }
             if number < self.levels[level].end {
-                return Place { level, index: number as usize & MASK };
+                return RingPlace { level, index: number as usize & MASK };
             }
             number >>= COARSER;
             level += 1;
@@ -164,7 +164,7 @@ impl Rings {
 
     /// The bag of a bucket, about to receive an event.
     #[inline(always)]
-    pub fn bag(&mut self, place: Place) -> &mut u32 {
+    pub fn bag(&mut self, place: RingPlace) -> &mut u32 {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         if level.bags[index] == 0 {
@@ -175,7 +175,7 @@ impl Rings {
 
     /// Puts a timer first in the list of a bucket; returns the one that was first.
     #[inline(always)]
-    pub fn replace_first(&mut self, place: Place, timer: u32) -> u32 {
+    pub fn replace_first(&mut self, place: RingPlace, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
         level.mark(place.index);
         std::mem::replace(&mut level.lists[place.index & MASK], timer)
@@ -183,7 +183,7 @@ impl Rings {
 
     /// Says who is first in the list of a bucket now that the first has left.
     #[inline(always)]
-    pub fn set_first(&mut self, place: Place, timer: u32) {
+    pub fn set_first(&mut self, place: RingPlace, timer: u32) {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         level.lists[index] = timer;
@@ -276,7 +276,7 @@ impl Rings {
 
     /// Bytes held.
     pub fn bytes(&self) -> usize {
-        self.levels.capacity() * size_of::<Level>()
+        self.levels.capacity() * size_of::<RingLevel>()
             + self.levels.len() * 2 * size_of::<[u32; BUCKETS as usize]>()
     }
 }

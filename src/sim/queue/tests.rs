@@ -2,7 +2,7 @@
 
 use super::{Merged, Queue, Reference};
 use crate::base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
-use crate::sim::kernel::{Engine, World};
+use crate::sim::kernel::{Actors, Engine};
 use crate::sim::trace::{Dispatched, Observer};
 use proptest::prelude::*;
 
@@ -97,7 +97,7 @@ impl Chaos {
     }
 }
 
-impl<K: Scheduler> World<K> for Chaos {
+impl<K: Scheduler> Actors<K> for Chaos {
     fn dispatch(&mut self, _event: Event, kernel: &mut K) {
         let acts = if self.left == 0 { 0 } else { self.draw(5) };
         self.left = self.left.saturating_sub(acts as u32);
@@ -168,7 +168,7 @@ proptest! {
 /// What the load tests' worlds do: each event follows itself after a delay of its own law.
 struct Law<F>(F);
 
-impl<K: Scheduler, F: FnMut(&Event, &mut K)> World<K> for Law<F> {
+impl<K: Scheduler, F: FnMut(&Event, &mut K)> Actors<K> for Law<F> {
     fn dispatch(&mut self, event: Event, kernel: &mut K) {
         (self.0)(&event, kernel);
     }
@@ -320,7 +320,7 @@ fn a_cause_can_be_named_and_a_difference_found() {
         let actors = [kernel.add_actor(), kernel.add_actor()];
         kernel.set_lane(actors[0]);
         kernel.schedule(SimTime(5), actors[1], 0);
-        let mut recording = crate::sim::trace::Recording::default();
+        let mut recording = crate::sim::trace::RunTrace::default();
         let mut law = Law(|event: &Event, kernel: &mut Engine<Merged>| {
             let delay = if event.time.0 == 305 { change } else { 100 };
             kernel.schedule(event.time + SimDuration(delay), actors[0], event.payload + 1);

@@ -5,7 +5,7 @@
 //! when its deadline falls into a bucket already open, in a heap that knows its position in it.
 
 use super::chunks::NONE;
-use super::ring::{BUCKETS, Place, Rings};
+use super::ring::{BUCKETS, RingPlace, Rings};
 use crate::base::{ActorId, Event, EventId, SimTime, TimerId, prefetch};
 
 const IDLE: u32 = u32::MAX;
@@ -18,8 +18,8 @@ const TIMERS_MAX: usize = FIRST as usize;
 
 /// All timers of a store.
 #[derive(Default, Debug)]
-pub struct Timers {
-    slots: Vec<Slot>,
+pub struct TimerWheel {
+    slots: Vec<WheelSlot>,
     armed: usize,
     late: Vec<Late>,
     /// The timer of the next bucket's list that was asked for last.
@@ -27,7 +27,7 @@ pub struct Timers {
 }
 
 #[derive(Debug)]
-struct Slot {
+struct WheelSlot {
     time: u64,
     id: u64,
     target: ActorId,
@@ -44,16 +44,16 @@ struct Late {
     timer: u32,
 }
 
-fn code(place: Place) -> u32 {
+fn code(place: RingPlace) -> u32 {
     FIRST | (place.level as u32 * BUCKETS as u32 + place.index as u32)
 }
 
-fn decode(previous: u32) -> Place {
+fn decode(previous: u32) -> RingPlace {
     let code = (previous & !FIRST) as usize;
-    Place { level: code / BUCKETS as usize, index: code % BUCKETS as usize }
+    RingPlace { level: code / BUCKETS as usize, index: code % BUCKETS as usize }
 }
 
-impl Timers {
+impl TimerWheel {
     /// Makes a timer.
     pub fn add(&mut self, target: ActorId, payload: u32) -> TimerId {
         let count = self.slots.len();
@@ -61,7 +61,7 @@ impl Timers {
         if count == self.slots.capacity() {
             self.slots.reserve_exact(64 + count / 8);
         }
-        self.slots.push(Slot { time: 0, id: 0, target, payload, previous: IDLE, next: NONE });
+        self.slots.push(WheelSlot { time: 0, id: 0, target, payload, previous: IDLE, next: NONE });
         TimerId(count as u32)
     }
 
@@ -291,7 +291,7 @@ impl Timers {
 
     /// Bytes held.
     pub fn bytes(&self) -> usize {
-        self.slots.capacity() * size_of::<Slot>() + self.late.capacity() * size_of::<Late>()
+        self.slots.capacity() * size_of::<WheelSlot>() + self.late.capacity() * size_of::<Late>()
     }
 }
 

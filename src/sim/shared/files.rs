@@ -16,7 +16,7 @@
 
 use super::volume::Cached;
 use super::{
-    Answer, BusHappening, CACHE_BYTES_MAX, FileError, Flush, Initiator, Phase, ScsiError,
+    BusAnswer, BusHappening, CACHE_BYTES_MAX, FileError, Flush, Initiator, MountPhase, ScsiError,
     SharedBus, Signature, Violation,
 };
 use crate::base::SimTime;
@@ -25,7 +25,7 @@ use redb::StorageBackend;
 use std::io;
 
 /// How bytes come to lie in a file.
-enum Change<'a> {
+enum FileChange<'a> {
     /// As a whole, or not at all.
     Replace(&'a [u8]),
     /// As a whole, in the place of the old ones.
@@ -42,7 +42,7 @@ impl SharedBus {
         disk: Signature,
         file: &str,
         now: SimTime,
-    ) -> Answer<Vec<u8>, FileError> {
+    ) -> BusAnswer<Vec<u8>, FileError> {
         self.operate(node, disk, now, |bus, i| {
             if bus.disks[i].volume.unreadable.contains_key(file) {
                 return Err(FileError::Damaged);
@@ -64,7 +64,7 @@ impl SharedBus {
         disk: Signature,
         prefix: &str,
         now: SimTime,
-    ) -> Answer<Vec<String>, FileError> {
+    ) -> BusAnswer<Vec<String>, FileError> {
         self.operate(node, disk, now, |bus, i| {
             let mut names = bus.disks[i].platter.names(prefix);
             if let Some(mount) = &bus.disks[i].slots[usize::from(node.0)].mount {
@@ -86,8 +86,8 @@ impl SharedBus {
         file: &str,
         bytes: &[u8],
         now: SimTime,
-    ) -> Answer<(), FileError> {
-        self.write(node, disk, file, Change::Replace(bytes), now)
+    ) -> BusAnswer<(), FileError> {
+        self.write(node, disk, file, FileChange::Replace(bytes), now)
     }
 
     /// Writes a file as a whole in its own place: a power cut leaves a mixture.
@@ -98,8 +98,8 @@ impl SharedBus {
         file: &str,
         bytes: &[u8],
         now: SimTime,
-    ) -> Answer<(), FileError> {
-        self.write(node, disk, file, Change::Overwrite(bytes), now)
+    ) -> BusAnswer<(), FileError> {
+        self.write(node, disk, file, FileChange::Overwrite(bytes), now)
     }
 
     /// Writes bytes in the middle of a file, or beyond its end.
@@ -111,9 +111,9 @@ impl SharedBus {
         (offset, bytes): (u64, &[u8]),
         flush: Flush,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         match flush {
-            Flush::Through => self.write(node, disk, file, Change::At(offset, bytes), now),
+            Flush::Through => self.write(node, disk, file, FileChange::At(offset, bytes), now),
             Flush::Behind => self.write_behind(node, disk, file, Some(offset), bytes, now),
         }
     }
@@ -127,14 +127,14 @@ impl SharedBus {
         bytes: &[u8],
         flush: Flush,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         if flush == Flush::Behind {
             return self.write_behind(node, disk, file, None, bytes, now);
         }
         self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             let end = bus.disks[i].platter.len_of(file);
-            Ok((bus.land(i, node, file, Change::At(end, bytes), now)?, ()))
+            Ok((bus.land(i, node, file, FileChange::At(end, bytes), now)?, ()))
         })
     }
 
@@ -145,7 +145,7 @@ impl SharedBus {
         disk: Signature,
         file: &str,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             if bus.disks[i].platter.len_of(file) == 0 {
@@ -164,7 +164,7 @@ impl SharedBus {
         node: Initiator,
         disk: Signature,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         self.operate(node, disk, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
     }
 
@@ -198,7 +198,7 @@ impl SharedBus {
     ) -> Result<usize, FileError> {
         self.on_deadline(now);
         let i = self.index(disk).ok_or(FileError::NotMounted)?;
-        if self.phase_at(i, node, now) != Phase::Online {
+        if self.phase_at(i, node, now) != MountPhase::Online {
             return Err(FileError::NotMounted);
         }
         self.access(i, node, now).map_err(FileError::Lost)?;
@@ -236,10 +236,10 @@ impl SharedBus {
         disk: Signature,
         now: SimTime,
         operate: impl FnOnce(&mut SharedBus, usize) -> Result<(SimTime, T), FileError>,
-    ) -> Answer<T, FileError> {
+    ) -> BusAnswer<T, FileError> {
         let why = match self.begin(node, disk, now).and_then(|i| operate(self, i)) {
             Ok((at, value)) => {
-                return Answer { at: at.max(self.busy_until).max(now), result: Ok(value) };
+                return BusAnswer { at: at.max(self.busy_until).max(now), result: Ok(value) };
             }
             Err(why) => why,
         };
@@ -248,7 +248,7 @@ impl SharedBus {
             FileError::NotMounted => Some(ScsiError::NodeDown),
             _ => None,
         };
-        Answer { at: self.answer_at(scsi, now), result: Err(why) }
+        BusAnswer { at: self.answer_at(scsi, now), result: Err(why) }
     }
 
     fn write(
@@ -256,9 +256,9 @@ impl SharedBus {
         node: Initiator,
         disk: Signature,
         file: &str,
-        change: Change<'_>,
+        change: FileChange<'_>,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         self.operate(node, disk, now, |bus, i| {
             // In the order in which programs wrote.
             bus.drain(i, node, now)?;
@@ -274,7 +274,7 @@ impl SharedBus {
         offset: Option<u64>,
         bytes: &[u8],
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         self.operate(node, disk, now, |bus, i| {
             let write_at = now + bus.params.lazy_write;
             let disk = &mut bus.disks[i];
@@ -329,7 +329,7 @@ impl SharedBus {
         let Some(mount) = &mut self.slot(i, node).mount else { return Err(FileError::NotMounted) };
         let mut outcome = Ok(now);
         for write in std::mem::take(&mut mount.cache) {
-            let change = Change::At(write.offset, &write.bytes);
+            let change = FileChange::At(write.offset, &write.bytes);
             match self.land(i, node, &write.file, change, now) {
                 Ok(at) => outcome = outcome.map(|_| at),
                 Err(why) => {
@@ -347,22 +347,22 @@ impl SharedBus {
         i: usize,
         node: Initiator,
         file: &str,
-        change: Change<'_>,
+        change: FileChange<'_>,
         now: SimTime,
     ) -> Result<SimTime, FileError> {
         let own = self.judge(i, node, now);
         let disk = &mut self.disks[i];
-        if matches!(change, Change::Replace(_) | Change::Overwrite(_)) {
+        if matches!(change, FileChange::Replace(_) | FileChange::Overwrite(_)) {
             disk.volume.unreadable.remove(file);
         }
         if own {
             return put(&disk.platter, file, change, now);
         }
         match change {
-            Change::Replace(bytes) | Change::Overwrite(bytes) => {
+            FileChange::Replace(bytes) | FileChange::Overwrite(bytes) => {
                 disk.platter.strike(file, 0, bytes)
             }
-            Change::At(offset, bytes) => disk.platter.strike(file, offset, bytes),
+            FileChange::At(offset, bytes) => disk.platter.strike(file, offset, bytes),
         }
         Ok(disk.platter.occupy(now, self.params.command))
     }
@@ -399,17 +399,22 @@ fn with_cached(mut bytes: Vec<u8>, cache: &[Cached], file: &str) -> Vec<u8> {
 }
 
 /// An orderly write, on the platter at the time returned.
-fn put(platter: &Disk, name: &str, change: Change<'_>, now: SimTime) -> Result<SimTime, FileError> {
+fn put(
+    platter: &Disk,
+    name: &str,
+    change: FileChange<'_>,
+    now: SimTime,
+) -> Result<SimTime, FileError> {
     let done = match change {
-        Change::Replace(bytes) => platter.replace_file(name, bytes),
-        Change::Overwrite(bytes) => {
+        FileChange::Replace(bytes) => platter.replace_file(name, bytes),
+        FileChange::Overwrite(bytes) => {
             let file = platter.open(name);
             let shorter = platter.len_of(name) > bytes.len() as u64;
             file.write(0, bytes)
                 .and_then(|()| if shorter { file.set_len(bytes.len() as u64) } else { Ok(()) })
                 .and_then(|()| file.sync_data())
         }
-        Change::At(offset, bytes) => {
+        FileChange::At(offset, bytes) => {
             let file = platter.open(name);
             file.write(offset, bytes).and_then(|()| file.sync_data())
         }

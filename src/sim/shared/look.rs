@@ -1,6 +1,6 @@
 //! A bus as plain data that can be compared: for tests, and for those who show it.
 
-use super::{Initiator, NodeLife, Phase, SharedBus, Signature};
+use super::{Initiator, MountPhase, NodeLife, SharedBus, Signature};
 use crate::base::{SimTime, hash_bytes};
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub struct DiskLook {
     /// Who mounted its volume last.
     pub last_mounter: Option<Initiator>,
     /// What each node's volume is doing, if it is doing anything.
-    pub phases: Vec<(Initiator, Phase)>,
+    pub phases: Vec<(Initiator, MountPhase)>,
     /// Bytes in each node's cache that nobody has written, if there are any.
     pub unwritten: Vec<(Initiator, usize)>,
     /// Whether the next mount would check the volume.
@@ -77,7 +77,7 @@ impl SharedBus {
             signature: disk.signature,
             reserved_by: disk.reserved_by,
             last_mounter: disk.last_mounter,
-            phases: phases.filter(|&(_, phase)| phase != Phase::Offline).collect(),
+            phases: phases.filter(|&(_, phase)| phase != MountPhase::Offline).collect(),
             unwritten: unwritten.collect(),
             needs_check: self.needs_check(disk.signature, now),
             files: files.collect(),

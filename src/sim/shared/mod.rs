@@ -1,6 +1,6 @@
 //! Shared storage: a SCSI bus that joins the nodes of a cluster to disks, and a file system on each disk.
 //!
-//! Plain data: every call happens at once and returns an [`Answer`], which says what came of it and when the
+//! Plain data: every call happens at once and gives a [`BusAnswer`], which says what came of it and when the
 //! program that asked is told; the caller schedules that. Nothing is called back. What nobody asked for (a
 //! reset, a lost write, a broken invariant) is kept for [`SharedBus::take_events`]. What happens by itself (a
 //! driver's renewals after a reset, a cache that is written) happens before the next call; whoever wants it
@@ -39,8 +39,8 @@ pub use faults::{BusFault, MediaError};
 pub use look::{BusLook, DiskLook, NodeLook};
 pub use params::{BusParams, BusQuirks, CACHE_BYTES_MAX, EVENTS_MAX};
 pub use types::{
-    Answer, BootReport, BusEvent, BusHappening, Chkdsk, FileError, Flush, Initiator, MountError,
-    MountRule, Mounted, NodeCounters, Phase, ResetScope, ScsiError, Signature, Violation,
+    BootReport, BusAnswer, BusEvent, BusHappening, Chkdsk, FileError, Flush, Initiator, MountError,
+    MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError, Signature, Violation,
 };
 
 use super::disk::{Disk, DiskParams};
@@ -51,7 +51,7 @@ use volume::{Mount, Volume};
 #[derive(Debug)]
 pub struct SharedBus {
     params: BusParams,
-    nodes: Vec<Node>,
+    nodes: Vec<BusHost>,
     disks: Vec<SharedDisk>,
     /// Until when a reset keeps the bus from answering.
     busy_until: SimTime,
@@ -84,7 +84,7 @@ pub struct SharedDiskSpec {
 pub struct SignatureTaken(pub Signature);
 
 #[derive(Debug)]
-struct Node {
+struct BusHost {
     life: NodeLife,
     powered: bool,
     /// Whether its adapter ends the bus, which it does only while it has power (Q169414).
@@ -113,12 +113,12 @@ struct SharedDisk {
     /// The node that mounted the volume last: what is pending in the platter's queue is its own.
     last_mounter: Option<Initiator>,
     /// By node.
-    slots: Vec<Slot>,
+    slots: Vec<KnownDisk>,
 }
 
 /// What a node knows of a disk.
 #[derive(Debug, Default)]
-struct Slot {
+struct KnownDisk {
     /// The driver renews the reservation at this time and every `renewal` after it.
     keeping: Option<SimTime>,
     /// The next renewal that may change something.
@@ -156,7 +156,7 @@ impl SharedBus {
     /// Attaches a node, switched on. `terminates` says whether the bus ends at its adapter, which terminates
     /// only while it has power (Q169414); false with terminators of their own.
     pub fn add_node(&mut self, terminates: bool) -> Initiator {
-        self.nodes.push(Node {
+        self.nodes.push(BusHost {
             life: NodeLife::Up,
             powered: true,
             terminates,
@@ -164,7 +164,7 @@ impl SharedBus {
             last_reset: 0,
             counters: NodeCounters::default(),
         });
-        self.disks.iter_mut().for_each(|disk| disk.slots.push(Slot::default()));
+        self.disks.iter_mut().for_each(|disk| disk.slots.push(KnownDisk::default()));
         Initiator((self.nodes.len() - 1) as u8)
     }
 
@@ -252,7 +252,7 @@ impl SharedBus {
         }
     }
 
-    fn slot(&mut self, i: usize, node: Initiator) -> &mut Slot {
+    fn slot(&mut self, i: usize, node: Initiator) -> &mut KnownDisk {
         &mut self.disks[i].slots[usize::from(node.0)]
     }
 }
@@ -267,12 +267,12 @@ impl SharedDisk {
             reserved_by: None,
             volume: Volume::new(spec.formatted, spec.raw),
             last_mounter: None,
-            slots: (0..nodes).map(|_| Slot::default()).collect(),
+            slots: (0..nodes).map(|_| KnownDisk::default()).collect(),
         }
     }
 }
 
-impl Slot {
+impl KnownDisk {
     /// The next thing that happens by itself.
     fn next(&self) -> Option<SimTime> {
         earliest(&[self.due, self.mount.as_ref().and_then(Mount::cache_due)])

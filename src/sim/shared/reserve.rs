@@ -5,7 +5,7 @@
 //! order in which they are called.
 
 use super::{
-    Answer, BusHappening, Initiator, NodeLife, ResetScope, ScsiError, SharedBus, Signature,
+    BusAnswer, BusHappening, Initiator, NodeLife, ResetScope, ScsiError, SharedBus, Signature,
 };
 use crate::base::SimTime;
 
@@ -13,7 +13,7 @@ impl SharedBus {
     /// Takes or renews a reservation. A refusal also ends the node's use of the volume: see [`FileError`].
     ///
     /// [`FileError`]: super::FileError::Lost
-    pub fn reserve(&mut self, node: Initiator, disk: Signature, now: SimTime) -> Answer<()> {
+    pub fn reserve(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let result = self.reach(node, disk);
         if let Ok(_) | Err(ScsiError::Failed) = result {
@@ -28,7 +28,7 @@ impl SharedBus {
 
     /// Gives a reservation up, and stops renewing it. Nothing if another holds the disk, or nobody (SCSI-2
     /// 9.2.12: that is no error).
-    pub fn release(&mut self, node: Initiator, disk: Signature, now: SimTime) -> Answer<()> {
+    pub fn release(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         if let Some(i) = self.index(disk) {
             let slot = self.slot(i, node);
@@ -43,7 +43,7 @@ impl SharedBus {
 
     /// Resets the bus, or one disk: every reservation there is gone, whoever held it, and nothing is
     /// answered until the answer to this.
-    pub fn reset(&mut self, node: Initiator, scope: ResetScope, now: SimTime) -> Answer<()> {
+    pub fn reset(&mut self, node: Initiator, scope: ResetScope, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let targets = match scope {
             ResetScope::Bus => self.on_bus(node).map(|()| 0..self.disks.len()),
@@ -74,7 +74,7 @@ impl SharedBus {
             ResetScope::Target(disk) => self.index(disk),
         };
         self.has_reset(node, disk, dropped, now);
-        Answer { at: until, result: Ok(()) }
+        BusAnswer { at: until, result: Ok(()) }
     }
 
     /// Notes a reset that is done.
@@ -99,7 +99,7 @@ impl SharedBus {
     }
 
     /// Whether the node may use the disk now: "test unit ready", or a look at its partitions.
-    pub fn test(&mut self, node: Initiator, disk: Signature, now: SimTime) -> Answer<()> {
+    pub fn test(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let result = self.reach(node, disk).and_then(|i| self.permit(i, node));
         self.answer(result, now)
@@ -163,7 +163,7 @@ impl SharedBus {
 
     /// Whether the node runs and its bus works.
     pub(super) fn on_bus(&self, node: Initiator) -> Result<(), ScsiError> {
-        let ended = |node: &super::Node| !node.terminates || (node.powered && node.cable);
+        let ended = |node: &super::BusHost| !node.terminates || (node.powered && node.cable);
         let state = &self.nodes[usize::from(node.0)];
         if state.life == NodeLife::Down {
             return Err(ScsiError::NodeDown);
@@ -269,7 +269,7 @@ impl SharedBus {
         }
     }
 
-    fn answer(&self, result: Result<(), ScsiError>, now: SimTime) -> Answer<()> {
-        Answer { at: self.answer_at(result.err(), now), result }
+    fn answer(&self, result: Result<(), ScsiError>, now: SimTime) -> BusAnswer<()> {
+        BusAnswer { at: self.answer_at(result.err(), now), result }
     }
 }

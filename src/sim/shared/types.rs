@@ -16,7 +16,7 @@ pub struct Signature(pub u32);
 /// What the call does to the bus it has done at once; only the program that waits for it learns it later.
 #[must_use]
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Answer<T, E = ScsiError> {
+pub struct BusAnswer<T, E = ScsiError> {
     /// When it arrives.
     pub at: SimTime,
     /// What arrives.
@@ -122,7 +122,7 @@ pub struct MountRule {
 
 /// What a node's volume is doing.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Phase {
+pub enum MountPhase {
     /// Not mounted on this node.
     Offline,
     /// Being mounted.
@@ -243,10 +243,10 @@ pub struct NodeCounters {
     pub resets: u64,
 }
 
-impl<T, E> Answer<T, E> {
+impl<T, E> BusAnswer<T, E> {
     /// The same time with another content.
-    pub fn map<U>(self, change: impl FnOnce(T) -> U) -> Answer<U, E> {
-        Answer { at: self.at, result: self.result.map(change) }
+    pub fn map<U>(self, change: impl FnOnce(T) -> U) -> BusAnswer<U, E> {
+        BusAnswer { at: self.at, result: self.result.map(change) }
     }
 }
 

@@ -12,8 +12,8 @@
 //! repairs it repairs at its end: a node that dies in the middle leaves the volume as it was.
 
 use super::{
-    Answer, BusHappening, BusParams, Chkdsk, FileError, Initiator, MountError, MountRule, Mounted,
-    Phase, ScsiError, SharedBus, Signature,
+    BusAnswer, BusHappening, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
+    MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
 use crate::base::SimTime;
 use crate::sim::disk::SECTOR_BYTES;
@@ -76,7 +76,7 @@ impl SharedBus {
         disk: Signature,
         rule: MountRule,
         now: SimTime,
-    ) -> Answer<(), MountError> {
+    ) -> BusAnswer<(), MountError> {
         self.on_deadline(now);
         let i = match self.mountable(node, disk) {
             Ok(i) => i,
@@ -85,14 +85,14 @@ impl SharedBus {
                     MountError::Scsi(why) => Some(why),
                     _ => None,
                 };
-                return Answer { at: self.answer_at(scsi, now), result: Err(why) };
+                return BusAnswer { at: self.answer_at(scsi, now), result: Err(why) };
             }
         };
         let begin = self.answer_at(None, now).max(self.disks[i].platter.busy_until());
         let mounted_at = begin + self.params.mount;
         let state = &mut self.disks[i];
         if !state.volume.formatted {
-            return Answer { at: mounted_at, result: Err(MountError::NotFormatted) };
+            return BusAnswer { at: mounted_at, result: Err(MountError::NotFormatted) };
         }
         let check = state.volume.needs_check(&self.params, now) && !rule.skip_chkdsk;
         let capacity = state.platter.capacity();
@@ -108,7 +108,7 @@ impl SharedBus {
             write_at: SimTime::MAX,
         });
         self.bus_changed(now);
-        Answer { at: checked_at.unwrap_or(mounted_at), result: Ok(()) }
+        BusAnswer { at: checked_at.unwrap_or(mounted_at), result: Ok(()) }
     }
 
     fn mountable(&mut self, node: Initiator, disk: Signature) -> Result<usize, MountError> {
@@ -137,7 +137,7 @@ impl SharedBus {
         let i = self.index(disk).ok_or(MountError::Scsi(ScsiError::NoSuchDisk))?;
         let Some(mount) = &self.slot(i, node).mount else { return Err(MountError::GivenUp) };
         let (rule, checked) = (mount.rule, mount.checked_at.is_some());
-        if mount.phase(now) < Phase::Mounted {
+        if mount.phase(now) < MountPhase::Mounted {
             return Err(MountError::NotYet);
         }
         if let Err(why) = self.admit(i, node) {
@@ -176,22 +176,23 @@ impl SharedBus {
         node: Initiator,
         disk: Signature,
         now: SimTime,
-    ) -> Answer<(), FileError> {
+    ) -> BusAnswer<(), FileError> {
         self.on_deadline(now);
-        let Some(i) = self.index(disk).filter(|&i| self.phase_at(i, node, now) == Phase::Online)
+        let Some(i) =
+            self.index(disk).filter(|&i| self.phase_at(i, node, now) == MountPhase::Online)
         else {
             self.give_up(node, disk, now);
-            return Answer { at: now, result: Err(FileError::NotMounted) };
+            return BusAnswer { at: now, result: Err(FileError::NotMounted) };
         };
         if self.disks[i].volume.raw && self.params.quirks.raw_not_dismounted {
             self.lose_mount(i, node, now);
             self.disks[i].volume.closed(node, now);
-            return Answer { at: self.answer_at(None, now), result: Ok(()) };
+            return BusAnswer { at: self.answer_at(None, now), result: Ok(()) };
         }
         let written = self.access(i, node, now).map_err(FileError::Lost);
         if let Err(why) = written.and_then(|()| self.drain(i, node, now)) {
             self.lose_mount(i, node, now);
-            return Answer { at: self.answer_at(None, now), result: Err(why) };
+            return BusAnswer { at: self.answer_at(None, now), result: Err(why) };
         }
         let state = &mut self.disks[i];
         if state.last_mounter == Some(node) {
@@ -202,7 +203,7 @@ impl SharedBus {
         let at = state.platter.occupy(now, self.params.command);
         state.volume.closed(node, at);
         self.slot(i, node).mount = None;
-        Answer { at, result: Ok(()) }
+        BusAnswer { at, result: Ok(()) }
     }
 
     /// The node lets go of the volume without a dismount: its cluster service has stopped, or the check took
@@ -211,11 +212,11 @@ impl SharedBus {
         self.on_deadline(now);
         let Some(i) = self.index(disk) else { return };
         let phase = self.phase_at(i, node, now);
-        if phase == Phase::Checking {
+        if phase == MountPhase::Checking {
             let status = Chkdsk::Aborted;
             self.tell(now, Some(i), BusHappening::Checked { node, status });
         }
-        if phase == Phase::Online && self.params.quirks.loser_breaks_reservation {
+        if phase == MountPhase::Online && self.params.quirks.loser_breaks_reservation {
             // Nothing tells this driver's file system to stop: it writes what it has.
             let _ = self.write_cache(i, node, now);
         }
@@ -223,8 +224,8 @@ impl SharedBus {
     }
 
     /// What the node's volume is doing.
-    pub fn phase(&self, node: Initiator, disk: Signature, now: SimTime) -> Phase {
-        self.index(disk).map_or(Phase::Offline, |i| self.phase_at(i, node, now))
+    pub fn phase(&self, node: Initiator, disk: Signature, now: SimTime) -> MountPhase {
+        self.index(disk).map_or(MountPhase::Offline, |i| self.phase_at(i, node, now))
     }
 
     /// Whether the next mount would check the volume.
@@ -232,9 +233,9 @@ impl SharedBus {
         self.index(disk).is_some_and(|i| self.disks[i].volume.needs_check(&self.params, now))
     }
 
-    pub(super) fn phase_at(&self, i: usize, node: Initiator, now: SimTime) -> Phase {
+    pub(super) fn phase_at(&self, i: usize, node: Initiator, now: SimTime) -> MountPhase {
         let mount = &self.disks[i].slots[usize::from(node.0)].mount;
-        mount.as_ref().map_or(Phase::Offline, |mount| mount.phase(now))
+        mount.as_ref().map_or(MountPhase::Offline, |mount| mount.phase(now))
     }
 
     /// The node has the volume no more. What waits in its cache is lost (event 26).
@@ -342,12 +343,12 @@ impl Volume {
 }
 
 impl Mount {
-    fn phase(&self, now: SimTime) -> Phase {
+    fn phase(&self, now: SimTime) -> MountPhase {
         match self.checked_at {
-            _ if self.online => Phase::Online,
-            _ if now < self.mounted_at => Phase::Mounting,
-            Some(end) if now < end => Phase::Checking,
-            _ => Phase::Mounted,
+            _ if self.online => MountPhase::Online,
+            _ if now < self.mounted_at => MountPhase::Mounting,
+            Some(end) if now < end => MountPhase::Checking,
+            _ => MountPhase::Mounted,
         }
     }
 

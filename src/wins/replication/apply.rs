@@ -4,7 +4,7 @@
 //! extinction time-out for a tombstone. The stamp changes only when the incoming record replaces the stored
 //! one (MS-WINSRA 3.2.5.4).
 
-use super::conflict::{ChallengeVerdict, ConflictRules, Decision, after_challenge, decide};
+use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
 use crate::base::{Now, WallTime};
 use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
@@ -13,9 +13,7 @@ use crate::wins::members::{MEMBERS_MAX, Members};
 use crate::wins::partners::{ReplicationScope, owner_wanted};
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
-use crate::wire::replication::{
-    Member as WireMember, ReplicaAddresses, ReplicaRecord, ReplicaState,
-};
+use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};
 use crate::wire::{ScopeId, Suffix};
 use std::net::Ipv4Addr;
 
@@ -35,8 +33,8 @@ pub(super) enum Applied {
 /// The record as it travels; `replica` marks one we do not own.
 pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
-    let list = || -> Vec<WireMember> {
-        let member = |m: &Member| WireMember { owner: m.owner.address(), address: m.address };
+    let list = || -> Vec<ReplicaMember> {
+        let member = |m: &Member| ReplicaMember { owner: m.owner.address(), address: m.address };
         record.members.iter().map(member).collect()
     };
     let addresses = match record.kind {
@@ -80,7 +78,7 @@ pub fn from_wire(
         wall + profile.verification_interval
     };
     let member = |owner: Ipv4Addr, address| Member { address, owner: Owner(owner), stamp };
-    let list = |members: &[WireMember]| -> Members {
+    let list = |members: &[ReplicaMember]| -> Members {
         let first = members.iter().take(MEMBERS_MAX);
         first.map(|m| member(m.owner, m.address)).collect()
     };
@@ -147,7 +145,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     let decision = decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored, &incoming);
     let Some(stored) = stored.cloned() else {
         return match decision {
-            Decision::Replace => store(None, incoming, ctx),
+            ReplicaDecision::Replace => store(None, incoming, ctx),
             _ => refuse(&incoming, ctx),
         };
     };
@@ -155,8 +153,8 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
         return Applied::Not;
     }
     match decision {
-        Decision::Replace => store(Some(&stored), incoming, ctx),
-        Decision::ReplaceDemandRelease => {
+        ReplicaDecision::Replace => store(Some(&stored), incoming, ctx),
+        ReplicaDecision::ReplaceDemandRelease => {
             if ctx.core.profile.replica_beats_own && stored.owner == ctx.core.own {
                 // Q136571: its owner is asked for a higher version, so that all servers learn of it. How is
                 // not public, and no layout is invented that a real partner would misread: only logged.
@@ -166,24 +164,24 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
             demand_release(ctx.core, &stored, Some(&incoming));
             store(Some(&stored), incoming, ctx)
         }
-        Decision::Keep => keep(&incoming, ctx),
-        Decision::KeepStatic => {
+        ReplicaDecision::Keep => keep(&incoming, ctx),
+        ReplicaDecision::KeepStatic => {
             let about = About::name(incoming.name, incoming.owner.address());
             ctx.log_about(WinsEvent::StaticClash, about);
             keep(&incoming, ctx)
         }
-        Decision::KeepNewVersion | Decision::KeepNewVersionPush => {
-            let push = decision == Decision::KeepNewVersionPush;
+        ReplicaDecision::KeepNewVersion | ReplicaDecision::KeepNewVersionPush => {
+            let push = decision == ReplicaDecision::KeepNewVersionPush;
             keep_with_new_version(stored, &incoming, push, ctx)
         }
-        Decision::Challenge => {
+        ReplicaDecision::Challenge => {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
             ctx.core.wait_for_decision(&incoming);
             ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
             Applied::Not
         }
-        Decision::Merge => join(&rules, stored, incoming, ctx),
-        Decision::Refuse => refuse(&incoming, ctx),
+        ReplicaDecision::Merge => join(&rules, stored, incoming, ctx),
+        ReplicaDecision::Refuse => refuse(&incoming, ctx),
     }
 }
 

@@ -71,7 +71,7 @@ fn an_active_replica_is_stamped_with_the_verification_interval() {
         bench.take(&wire("A", 77, ReplicaAddresses::Unique(host(1))), OTHER),
         Applied::Stored
     );
-    let list = vec![WireMember { owner: THIRD.address(), address: host(2) }];
+    let list = vec![ReplicaMember { owner: THIRD.address(), address: host(2) }];
     bench.take(&wire("D#1C", 78, ReplicaAddresses::SpecialGroup(list)), OTHER);
     let verify = WALL + bench.server.core.profile.verification_interval;
     for (text, version) in [("A", 77), ("D#1C", 78)] {
@@ -190,7 +190,7 @@ fn a_multihomed_tombstone_takes_the_members_its_owner_had_registered() {
     let mut bench = Bench::still(WinsVersion::W2k3, 0);
     let multihomed = (NameKind::Multihomed, RecordState::Active);
     bench.server.core.put(stored("M", multihomed, OWN, &[(1, OWN), (2, OTHER)]), &mut bench.out);
-    let list = vec![WireMember { owner: OTHER.address(), address: host(2) }];
+    let list = vec![ReplicaMember { owner: OTHER.address(), address: host(2) }];
     let mut dead = wire("M", 9, ReplicaAddresses::Multihomed(list));
     dead.state = ReplicaState::Tombstone;
     let next = bench.server.core.own_maximum().next();
@@ -221,7 +221,7 @@ fn in_3_51_a_replica_beats_the_living_holder_who_is_told_to_give_up() {
 #[test]
 fn a_group_takes_the_name_from_its_holder_also_where_that_is_a_member() {
     let held = (NameKind::Unique, RecordState::Active);
-    let list = vec![WireMember { owner: OTHER.address(), address: host(1) }];
+    let list = vec![ReplicaMember { owner: OTHER.address(), address: host(1) }];
     for group in [ReplicaAddresses::NormalGroup(host(1)), ReplicaAddresses::SpecialGroup(list)] {
         let mut bench = Bench::still(WinsVersion::W2k3, 0);
         bench.server.core.put(stored("A", held, OWN, &[(1, OWN)]), &mut bench.out);
@@ -264,7 +264,7 @@ fn a_merged_group_is_stamped_as_our_newest_member_if_it_is_ours() {
     let name = NetbiosName::new("D", Suffix::DOMAIN_CONTROLLERS).unwrap().to_string();
     assert_eq!(name, "D<1C>");
     let joining = |owner: Owner, n| {
-        let list = vec![WireMember { owner: owner.address(), address: host(n) }];
+        let list = vec![ReplicaMember { owner: owner.address(), address: host(n) }];
         wire("D#1C", 9, ReplicaAddresses::SpecialGroup(list))
     };
     let mut bench = Bench::still(WinsVersion::W2k3, 0);

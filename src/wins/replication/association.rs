@@ -12,7 +12,8 @@
 use crate::base::SimTime;
 use crate::wins::io::StreamId;
 use crate::wire::replication::{
-    Body, FrameReader, Message, Start, VERSION_MAJOR, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    FrameReader, Message, ReplicationBody, Start, VERSION_MAJOR, VERSION_MINOR_NT4,
+    VERSION_MINOR_W2K,
 };
 use std::net::Ipv4Addr;
 
@@ -31,7 +32,7 @@ pub(super) enum AssociationState {
 
 /// What an association is for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Purpose {
+pub(super) enum AssociationUse {
     /// Opened by us: our pulls, and notifications 8 and 9.
     Pull,
     /// Opened by us for one notification 4 or 5, after which the peer pulls on it.
@@ -47,7 +48,7 @@ pub(super) enum Purpose {
 pub(super) struct Association {
     pub(super) stream: StreamId,
     pub(super) peer: Ipv4Addr,
-    pub(super) purpose: Purpose,
+    pub(super) purpose: AssociationUse,
     pub(super) state: AssociationState,
     /// Ours; the peer sends it.
     pub(super) handle: u32,
@@ -75,12 +76,12 @@ impl Association {
     pub(super) fn new(
         stream: StreamId,
         peer: Ipv4Addr,
-        purpose: Purpose,
+        purpose: AssociationUse,
         handle: u32,
         deadline: SimTime,
     ) -> Association {
         let state = match purpose {
-            Purpose::Serve => AssociationState::Accepted,
+            AssociationUse::Serve => AssociationState::Accepted,
             _ => AssociationState::Connecting,
         };
         Association {
@@ -109,13 +110,14 @@ impl Association {
     /// Takes a start message; `minor` is our own minor version.
     pub(super) fn start(&mut self, message: &Message, minor: u16) -> Started {
         match (&message.body, self.state) {
-            (Body::StartRequest(start), AssociationState::Accepted | AssociationState::Open)
-                if self.purpose == Purpose::Serve && start.major == VERSION_MAJOR =>
-            {
+            (
+                ReplicationBody::StartRequest(start),
+                AssociationState::Accepted | AssociationState::Open,
+            ) if self.purpose == AssociationUse::Serve && start.major == VERSION_MAJOR => {
                 self.open(start);
                 Started::Answer(Message::start_response(self.peer_handle, self.handle, minor))
             }
-            (Body::StartResponse(start), AssociationState::Starting)
+            (ReplicationBody::StartResponse(start), AssociationState::Starting)
                 if start.major == VERSION_MAJOR && message.handle == self.handle =>
             {
                 self.open(start);
@@ -149,18 +151,21 @@ mod tests {
 
     const PEER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
-    fn association(purpose: Purpose) -> Association {
+    fn association(purpose: AssociationUse) -> Association {
         Association::new(StreamId(1), PEER, purpose, 77, SimTime(9))
     }
 
     // rule: assoc/handle, assoc/major, assoc/wrong-handle
     #[test]
     fn an_accepted_association_answers_every_start_with_the_same_handle() {
-        let mut served = association(Purpose::Serve);
+        let mut served = association(AssociationUse::Serve);
         assert!(!served.accepts(&Message::map_request(77)), "nothing before the start");
         let mut strange = Message::start_request(5, VERSION_MINOR_W2K);
-        strange.body =
-            Body::StartRequest(Start { sender_handle: 5, major: 5, minor: VERSION_MINOR_W2K });
+        strange.body = ReplicationBody::StartRequest(Start {
+            sender_handle: 5,
+            major: 5,
+            minor: VERSION_MINOR_W2K,
+        });
         assert!(matches!(served.start(&strange, 5), Started::No), "another major is dropped");
         for sender in [5, 6] {
             let request = Message::start_request(sender, VERSION_MINOR_W2K);
@@ -177,7 +182,7 @@ mod tests {
     #[test]
     fn minor_versions_count_as_the_nearest_lower_one() {
         for (minor, taken) in [(0, 1), (1, 1), (4, 1), (5, 5), (9, 5)] {
-            let mut served = association(Purpose::Serve);
+            let mut served = association(AssociationUse::Serve);
             served.start(&Message::start_request(5, minor), 5);
             assert_eq!(served.peer_minor, taken, "minor {minor}");
         }
@@ -186,7 +191,7 @@ mod tests {
     // rule: assoc/initiator
     #[test]
     fn only_the_start_response_to_our_handle_opens_what_we_started() {
-        let mut ours = association(Purpose::Pull);
+        let mut ours = association(AssociationUse::Pull);
         assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), Started::No));
         ours.state = AssociationState::Starting;
         assert!(matches!(ours.start(&Message::start_request(3, 5), 5), Started::No));

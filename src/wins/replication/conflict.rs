@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 
 /// What to do with an incoming replica.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Decision {
+pub enum ReplicaDecision {
     /// Store it in place of what is there, owner and version as received.
     Replace,
     /// The same, and demand of the old holders that they release the name.
@@ -56,15 +56,15 @@ pub enum Cell {
 
 /// Rows: kind (unique, normal group, special group, multihomed) times state (active, released, tombstone)
 /// of the stored record. Columns: the same kinds times active and tombstone of the incoming one.
-pub type Table = [[Cell; 8]; 12];
+pub type ConflictTable = [[Cell; 8]; 12];
 
 /// How a version of WINS resolves conflicts between records of different owners.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ConflictRules {
     /// Against a stored replica.
-    pub replica: &'static Table,
+    pub replica: &'static ConflictTable,
     /// Against a stored record of our own.
-    pub own: &'static Table,
+    pub own: &'static ConflictTable,
     /// A static 1C and a dynamic 1C are joined instead of one of them being kept (3.5x; fault
     /// Q219295 of 4.0 SP4).
     pub static_1c_merges: bool,
@@ -86,7 +86,7 @@ use Cell::{C, D, K, M, P, R, V};
 
 /// A stored replica against another owner's replica, from NT 4.0 on.
 #[rustfmt::skip]
-const REPLICA: Table = [
+const REPLICA: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
     [R, K, R, K, K, K, R, K], // UA
     [R, R, R, R, R, R, R, R], // UR
@@ -104,7 +104,7 @@ const REPLICA: Table = [
 
 /// A record of our own against a replica, with the re-propagation of 4.0 SP5 (Q216585).
 #[rustfmt::skip]
-const OWN_PUSH: Table = [
+const OWN_PUSH: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
     [C, V, D, K, D, K, C, V], // UA
     [R, R, R, R, R, R, R, R], // UR
@@ -121,12 +121,12 @@ const OWN_PUSH: Table = [
 ];
 
 /// The same before 4.0 SP5: a tombstone met by an own active special group is only kept out.
-const OWN_SILENT: Table = with(OWN_PUSH, 6, 5, K);
+const OWN_SILENT: ConflictTable = with(OWN_PUSH, 6, 5, K);
 
 /// A stored replica against another owner's replica in NT 3.51 from SP2 on (Q136571). Where the article is
 /// silent on two kinds of group, its general row "active against active: replace" stands.
 #[rustfmt::skip]
-const REPLICA_NT351: Table = [
+const REPLICA_NT351: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
     [R, K, R, K, R, K, R, K], // UA
     [R, R, R, R, R, R, R, R], // UR
@@ -143,11 +143,11 @@ const REPLICA_NT351: Table = [
 ];
 
 /// The same with the fault Q135277: an active multihomed replica yields to no unique or multihomed one.
-const REPLICA_NT35: Table = with(with(REPLICA_NT351, 9, 0, K), 9, 6, K);
+const REPLICA_NT35: ConflictTable = with(with(REPLICA_NT351, 9, 0, K), 9, 6, K);
 
 /// A record of our own against a replica in NT 3.5 and 3.51 (Q136571): the replica wins.
 #[rustfmt::skip]
-const OWN_NT35: Table = [
+const OWN_NT35: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
     [D, K, D, K, D, K, D, K], // UA
     [R, R, R, R, R, R, R, R], // UR
@@ -163,7 +163,7 @@ const OWN_NT35: Table = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-const fn with(mut table: Table, row: usize, column: usize, cell: Cell) -> Table {
+const fn with(mut table: ConflictTable, row: usize, column: usize, cell: Cell) -> ConflictTable {
     table[row][column] = cell;
     table
 }
@@ -193,7 +193,7 @@ impl ConflictRules {
 
 /// The cell for two records of different owners, none of them static.
 pub fn cell(
-    table: &Table,
+    table: &ConflictTable,
     stored: (NameKind, RecordState),
     incoming: (NameKind, RecordState),
 ) -> Cell {
@@ -212,30 +212,30 @@ pub fn decide(
     own: Owner,
     stored: Option<&NameRecord>,
     incoming: &NameRecord,
-) -> Decision {
+) -> ReplicaDecision {
     let foreign_release = |stored: Option<&NameRecord>| {
         incoming.state == RecordState::Released && stored.is_none_or(|s| s.owner != incoming.owner)
     };
     if incoming.owner == own || foreign_release(stored) {
-        return Decision::Refuse;
+        return ReplicaDecision::Refuse;
     }
-    let Some(stored) = stored else { return Decision::Replace };
+    let Some(stored) = stored else { return ReplicaDecision::Replace };
     if stored.owner == incoming.owner {
-        return Decision::Replace;
+        return ReplicaDecision::Replace;
     }
     if let Some(decision) = decide_static(rules, migrate_on, stored, incoming) {
         return decision;
     }
     let table = if stored.owner == own { rules.own } else { rules.replica };
     match cell(table, (stored.kind, state_met(stored)), (incoming.kind, incoming.state)) {
-        R => Decision::Replace,
-        D => Decision::ReplaceDemandRelease,
-        K => Decision::Keep,
-        V => Decision::KeepNewVersion,
-        P => Decision::KeepNewVersionPush,
-        C if challenge_targets(rules, stored, incoming).is_empty() => Decision::Replace,
-        C => Decision::Challenge,
-        M => Decision::Merge,
+        R => ReplicaDecision::Replace,
+        D => ReplicaDecision::ReplaceDemandRelease,
+        K => ReplicaDecision::Keep,
+        V => ReplicaDecision::KeepNewVersion,
+        P => ReplicaDecision::KeepNewVersionPush,
+        C if challenge_targets(rules, stored, incoming).is_empty() => ReplicaDecision::Replace,
+        C => ReplicaDecision::Challenge,
+        M => ReplicaDecision::Merge,
     }
 }
 
@@ -252,7 +252,7 @@ fn decide_static(
     migrate_on: bool,
     stored: &NameRecord,
     incoming: &NameRecord,
-) -> Option<Decision> {
+) -> Option<ReplicaDecision> {
     let special = |record: &NameRecord| record.kind == NameKind::InternetGroup;
     let is_1c = |record: &NameRecord| record.name.suffix() == Suffix::DOMAIN_CONTROLLERS;
     let both_active = stored.state == RecordState::Active && incoming.state == RecordState::Active;
@@ -265,15 +265,15 @@ fn decide_static(
             && both_active
             && stored.origin != incoming.origin =>
         {
-            Some(Decision::Merge)
+            Some(ReplicaDecision::Merge)
         }
-        (Origin::Dynamic, Origin::Static) => Some(Decision::Replace),
-        (Origin::Static, Origin::Static) => Some(Decision::KeepStatic),
+        (Origin::Dynamic, Origin::Static) => Some(ReplicaDecision::Replace),
+        (Origin::Static, Origin::Static) => Some(ReplicaDecision::KeepStatic),
         (Origin::Static, Origin::Dynamic) => match (stored.kind, incoming.kind) {
             (NameKind::Unique | NameKind::Multihomed, NameKind::Unique) if migrate_on => None,
             (NameKind::Multihomed, NameKind::Multihomed) if migrate_on => None,
             (NameKind::InternetGroup, NameKind::InternetGroup) if !is_1c(stored) => None,
-            _ => Some(Decision::KeepStatic),
+            _ => Some(ReplicaDecision::KeepStatic),
         },
     }
 }

@@ -89,15 +89,15 @@ fn record(code: &str, owner: Owner, list: &[(u8, Owner)]) -> NameRecord {
     }
 }
 
-fn expected(letter: char) -> Decision {
+fn expected(letter: char) -> ReplicaDecision {
     match letter {
-        'R' => Decision::Replace,
-        'K' => Decision::Keep,
-        'V' => Decision::KeepNewVersion,
-        'P' => Decision::KeepNewVersionPush,
-        'D' => Decision::ReplaceDemandRelease,
-        'C' => Decision::Challenge,
-        'm' => Decision::Merge,
+        'R' => ReplicaDecision::Replace,
+        'K' => ReplicaDecision::Keep,
+        'V' => ReplicaDecision::KeepNewVersion,
+        'P' => ReplicaDecision::KeepNewVersionPush,
+        'D' => ReplicaDecision::ReplaceDemandRelease,
+        'C' => ReplicaDecision::Challenge,
+        'm' => ReplicaDecision::Merge,
         other => panic!("{other} is no decision"),
     }
 }
@@ -150,12 +150,12 @@ fn faults_of_old_versions_differ_in_exactly_their_cells() {
         decide(&rules, false, OWN, Some(stored), &record(code, B, &[(2, B)]))
     };
     let multihomed = record("MA", A, &[(1, A)]);
-    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "MA"), Decision::Keep);
-    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "UA"), Decision::Keep);
-    assert_eq!(decision(WinsVersion::Nt351, 2, &multihomed, "MA"), Decision::Replace);
+    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "MA"), ReplicaDecision::Keep);
+    assert_eq!(decision(WinsVersion::Nt35, 0, &multihomed, "UA"), ReplicaDecision::Keep);
+    assert_eq!(decision(WinsVersion::Nt351, 2, &multihomed, "MA"), ReplicaDecision::Replace);
     let group = record("SA", OWN, &[(1, OWN)]);
-    assert_eq!(decision(WinsVersion::Nt40, 4, &group, "ST"), Decision::Keep);
-    assert_eq!(decision(WinsVersion::Nt40, 5, &group, "ST"), Decision::KeepNewVersionPush);
+    assert_eq!(decision(WinsVersion::Nt40, 4, &group, "ST"), ReplicaDecision::Keep);
+    assert_eq!(decision(WinsVersion::Nt40, 5, &group, "ST"), ReplicaDecision::KeepNewVersionPush);
 }
 
 // rule: conflict/order/same-owner, conflict/order/never-own, conflict/order/new
@@ -166,16 +166,16 @@ fn the_same_owner_always_replaces_and_ourselves_never() {
         for column in STATES {
             let (stored, incoming) = (record(row, B, &[(1, B)]), record(column, B, &[(2, B)]));
             let decision = decide(&rules, false, OWN, Some(&stored), &incoming);
-            assert_eq!(decision, Decision::Replace, "{row} meets {column}");
+            assert_eq!(decision, ReplicaDecision::Replace, "{row} meets {column}");
             let ours = record(column, OWN, &[(2, OWN)]);
-            assert_eq!(decide(&rules, false, OWN, Some(&stored), &ours), Decision::Refuse);
+            assert_eq!(decide(&rules, false, OWN, Some(&stored), &ours), ReplicaDecision::Refuse);
         }
     }
     let released = record("UR", B, &[(2, B)]);
     let stored = record("UA", A, &[(1, A)]);
-    assert_eq!(decide(&rules, false, OWN, Some(&stored), &released), Decision::Refuse);
-    assert_eq!(decide(&rules, false, OWN, None, &released), Decision::Refuse);
-    assert_eq!(decide(&rules, false, OWN, None, &record("UT", B, &[])), Decision::Replace);
+    assert_eq!(decide(&rules, false, OWN, Some(&stored), &released), ReplicaDecision::Refuse);
+    assert_eq!(decide(&rules, false, OWN, None, &released), ReplicaDecision::Refuse);
+    assert_eq!(decide(&rules, false, OWN, None, &record("UT", B, &[])), ReplicaDecision::Replace);
 }
 
 // rule: conflict/static/group-unique, conflict/static/held-unique, conflict/static/dynamic-static
@@ -197,31 +197,37 @@ fn statics() {
     };
     let dynamic = |code: &str| record(code, B, &[(2, B)]);
     for code in ["GA", "SA"] {
-        assert_eq!(case(&fixed(record(code, A, &[])), &dynamic("UA"), true), Decision::KeepStatic);
+        assert_eq!(
+            case(&fixed(record(code, A, &[])), &dynamic("UA"), true),
+            ReplicaDecision::KeepStatic
+        );
     }
     let unique = fixed(record("UA", A, &[(1, A)]));
-    assert_eq!(case(&unique, &dynamic("UA"), false), Decision::KeepStatic);
-    assert_eq!(case(&unique, &dynamic("UA"), true), Decision::Replace);
+    assert_eq!(case(&unique, &dynamic("UA"), false), ReplicaDecision::KeepStatic);
+    assert_eq!(case(&unique, &dynamic("UA"), true), ReplicaDecision::Replace);
     let multihomed = fixed(record("MA", A, &[(1, A)]));
-    assert_eq!(case(&multihomed, &dynamic("MA"), true), Decision::Replace);
-    assert_eq!(case(&multihomed, &dynamic("MA"), false), Decision::KeepStatic);
-    assert_eq!(case(&unique, &dynamic("MA"), true), Decision::KeepStatic);
+    assert_eq!(case(&multihomed, &dynamic("MA"), true), ReplicaDecision::Replace);
+    assert_eq!(case(&multihomed, &dynamic("MA"), false), ReplicaDecision::KeepStatic);
+    assert_eq!(case(&unique, &dynamic("MA"), true), ReplicaDecision::KeepStatic);
     for code in ["GA", "SA"] {
-        assert_eq!(case(&unique, &dynamic(code), true), Decision::KeepStatic);
+        assert_eq!(case(&unique, &dynamic(code), true), ReplicaDecision::KeepStatic);
     }
     assert_eq!(
         case(&record("UA", OWN, &[(1, OWN)]), &fixed(dynamic("UA")), false),
-        Decision::Replace
+        ReplicaDecision::Replace
     );
-    assert_eq!(case(&unique, &fixed(dynamic("UA")), true), Decision::KeepStatic);
+    assert_eq!(case(&unique, &fixed(dynamic("UA")), true), ReplicaDecision::KeepStatic);
     let user_group = |record| name(record, 0x20);
     let stored = user_group(fixed(record("SA", A, &[(1, A)])));
-    assert_eq!(case(&stored, &user_group(dynamic("SA")), false), Decision::Merge);
-    assert_eq!(case(&fixed(record("SA", A, &[])), &dynamic("SA"), false), Decision::KeepStatic);
+    assert_eq!(case(&stored, &user_group(dynamic("SA")), false), ReplicaDecision::Merge);
+    assert_eq!(
+        case(&fixed(record("SA", A, &[])), &dynamic("SA"), false),
+        ReplicaDecision::KeepStatic
+    );
     for (version, pack, decision) in [
-        (WinsVersion::Nt351, 5, Decision::Merge),
-        (WinsVersion::Nt40, 4, Decision::Merge),
-        (WinsVersion::Nt40, 5, Decision::KeepStatic),
+        (WinsVersion::Nt351, 5, ReplicaDecision::Merge),
+        (WinsVersion::Nt40, 4, ReplicaDecision::Merge),
+        (WinsVersion::Nt40, 5, ReplicaDecision::KeepStatic),
     ] {
         let rules = ConflictRules::of(&WinsProfile::new(version, pack));
         let stored = fixed(record("SA", A, &[(1, A)]));

@@ -27,7 +27,7 @@ pub(super) struct Job {
     pub(super) offers: BTreeMap<Owner, (VersionId, Ipv4Addr)>,
     /// Requests to be made; none before all maps are there.
     pub(super) plan: Option<VecDeque<Fetch>>,
-    pub(super) waiting: Option<Waiting>,
+    pub(super) waiting: Option<PullWait>,
     /// The notifier's own connection, when its roles are turned.
     pub(super) turned: Option<StreamId>,
     /// Whether a lost association was opened once more already.
@@ -49,7 +49,7 @@ pub(super) struct Fetch {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Waiting {
+pub(super) struct PullWait {
     pub(super) stream: StreamId,
     pub(super) partner: Ipv4Addr,
     /// Whether for the association to open; otherwise for the answer to a request.

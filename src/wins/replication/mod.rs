@@ -39,9 +39,9 @@ pub use self::apply::from_wire;
 pub use self::discovery::FOUND_MAX;
 pub use self::pull::NAME_LEN_MAX;
 
-use self::association::{Association, AssociationState, Purpose, Started};
+use self::association::{Association, AssociationState, AssociationUse, Started};
 use self::job::{Job, JobKind};
-use self::push::Pending;
+use self::push::PendingPush;
 use self::recovery::Recovery;
 use self::verify::Verification;
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
@@ -51,7 +51,7 @@ use super::record::{NameRecord, Owner};
 use crate::base::{SimDuration, SimTime, earliest};
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
-    Body, Message, PORT, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    Message, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -84,7 +84,7 @@ struct PartnerState {
     failed_at: VecDeque<SimTime>,
     /// Own version increments since the last notification.
     increments: u32,
-    pending: Option<Pending>,
+    pending: Option<PendingPush>,
 }
 
 /// The replication half of a WINS server.
@@ -171,7 +171,7 @@ impl Replication {
         self.schedule_pulls(ctx);
         for index in 0..self.used(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
-                self.notify(index, Pending::whole(ctx), ctx);
+                self.notify(index, PendingPush::whole(ctx), ctx);
             }
         }
         self.advance(ctx);
@@ -196,7 +196,7 @@ impl Replication {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         }
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
-        let served = Association::new(stream, peer, Purpose::Serve, handle, deadline);
+        let served = Association::new(stream, peer, AssociationUse::Serve, handle, deadline);
         self.associations.insert(stream, served);
     }
 
@@ -253,8 +253,8 @@ impl Replication {
             let address = self.partners[index].address;
             if self.partners[index].push.is_some() && partner.is_none_or(|one| one == address) {
                 let pending = match propagate {
-                    true => Pending::own_only(ctx),
-                    false => Pending::whole(ctx),
+                    true => PendingPush::own_only(ctx),
+                    false => PendingPush::whole(ctx),
                 };
                 self.notify(index, pending, ctx);
             }
@@ -403,7 +403,7 @@ impl Replication {
     }
 
     /// Opens an association.
-    fn connect(&mut self, peer: Ipv4Addr, purpose: Purpose, ctx: &mut Ctx<'_>) -> StreamId {
+    fn connect(&mut self, peer: Ipv4Addr, purpose: AssociationUse, ctx: &mut Ctx<'_>) -> StreamId {
         let stream = StreamId(StreamId::OUTGOING.0 | (self.streams_opened & 0x7FFF_FFFF));
         self.streams_opened = self.streams_opened.wrapping_add(1);
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
@@ -431,26 +431,26 @@ impl Replication {
         if !association.accepts(&message) {
             return self.wrong_handle(stream, &message, ctx);
         }
-        if association.purpose == Purpose::Notify {
+        if association.purpose == AssociationUse::Notify {
             association.deadline = Some(ctx.now.time + TURNED_TIMEOUT);
         }
         match message.body {
-            Body::Stop(reason) => {
+            ReplicationBody::Stop(reason) => {
                 if reason != StopReason::Normal {
                     ctx.log_about(WinsEvent::ConnectionAborted, about);
                 }
                 ctx.out.push(WinsOutput::StreamClose { stream });
                 self.lose(stream, ctx);
             }
-            Body::MapRequest => self.serve_map(stream, ctx),
-            Body::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
-            Body::Notification(notification) => self.notified(stream, notification, ctx),
-            Body::MapResponse { owners, .. } => self.take_map(stream, &owners, ctx),
-            Body::RecordsResponse(records) => self.take_records(stream, &records, ctx),
-            Body::StartRequest(_)
-            | Body::StartResponse(_)
-            | Body::UnknownOpcode { .. }
-            | Body::UnknownType { .. } => {}
+            ReplicationBody::MapRequest => self.serve_map(stream, ctx),
+            ReplicationBody::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
+            ReplicationBody::Notification(notification) => self.notified(stream, notification, ctx),
+            ReplicationBody::MapResponse { owners, .. } => self.take_map(stream, &owners, ctx),
+            ReplicationBody::RecordsResponse(records) => self.take_records(stream, &records, ctx),
+            ReplicationBody::StartRequest(_)
+            | ReplicationBody::StartResponse(_)
+            | ReplicationBody::UnknownOpcode { .. }
+            | ReplicationBody::UnknownType { .. } => {}
         }
     }
 
@@ -460,11 +460,13 @@ impl Replication {
     fn wrong_handle(&mut self, stream: StreamId, message: &Message, ctx: &mut Ctx<'_>) {
         let Some(peer) = self.associations.get(&stream).map(|a| a.peer) else { return };
         let meant = self.associations.values().find(|other| {
-            other.purpose == Purpose::Serve
+            other.purpose == AssociationUse::Serve
                 && other.is_open()
                 && (other.handle, other.peer) == (message.handle, peer)
         });
-        if let (Some(meant), Body::MapRequest) = (meant.map(|other| other.stream), &message.body) {
+        if let (Some(meant), ReplicationBody::MapRequest) =
+            (meant.map(|other| other.stream), &message.body)
+        {
             self.serve_map(meant, ctx);
         }
     }
@@ -507,16 +509,16 @@ impl Replication {
     pub(super) fn lose(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
-        if lost.purpose != Purpose::Serve && (waited || !lost.is_open()) {
+        if lost.purpose != AssociationUse::Serve && (waited || !lost.is_open()) {
             self.communication_failed(lost.peer, ctx.now.time);
         }
-        if lost.purpose != Purpose::Serve
+        if lost.purpose != AssociationUse::Serve
             && !lost.is_open()
             && let Some(index) = self.partner(lost.peer)
         {
             self.states[index].pending = None;
         }
-        if lost.purpose == Purpose::Notify && lost.is_open() {
+        if lost.purpose == AssociationUse::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);
         }
         self.job_lost(stream, lost.proven, ctx);
@@ -548,7 +550,7 @@ fn strange_answer() -> Message {
     Message {
         reserved: 0x8583,
         handle: 0,
-        body: Body::StartRequest(Start { sender_handle: 0x0A, major: 1, minor: 0 }),
+        body: ReplicationBody::StartRequest(Start { sender_handle: 0x0A, major: 1, minor: 0 }),
         padding: vec![0; 4],
     }
 }

@@ -11,10 +11,10 @@
 //! peer may only have been restarted.
 
 use super::apply::{Applied, admitted, apply, from_wire};
-use super::job::{Fetch, Job, JobKind, Waiting};
+use super::job::{Fetch, Job, JobKind, PullWait};
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{Ctx, Purpose, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
+use super::{AssociationUse, Ctx, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
 use crate::wins::record::{NameRecord, VersionId};
@@ -54,8 +54,8 @@ impl Replication {
     fn ask(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
         let turned = self.current.as_ref().and_then(|job| job.turned);
         let purpose = match self.current.as_ref().is_some_and(Job::verifies) {
-            true => Purpose::Verify,
-            false => Purpose::Pull,
+            true => AssociationUse::Verify,
+            false => AssociationUse::Pull,
         };
         let found = match turned {
             Some(stream) => self.associations.get(&stream),
@@ -87,7 +87,7 @@ impl Replication {
             ctx.send(stream, &request);
         }
         if let Some(job) = &mut self.current {
-            job.waiting = Some(Waiting { stream, partner, opening: !open });
+            job.waiting = Some(PullWait { stream, partner, opening: !open });
         }
     }
 
@@ -315,9 +315,9 @@ impl Replication {
             .values()
             .filter(|a| a.is_open())
             .filter(|a| match a.purpose {
-                Purpose::Pull => !keeps(a),
-                Purpose::Verify => true,
-                Purpose::Notify | Purpose::Serve => false,
+                AssociationUse::Pull => !keeps(a),
+                AssociationUse::Verify => true,
+                AssociationUse::Notify | AssociationUse::Serve => false,
             })
             .map(|a| a.stream)
             .collect();

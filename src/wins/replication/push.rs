@@ -9,7 +9,7 @@
 //! Between servers that keep associations open (Windows 2000 on) a notification is one message on ours; else
 //! a connection is opened for it, and the partner pulls on that.
 
-use super::{Ctx, Purpose, Replication, TURNED_TIMEOUT};
+use super::{AssociationUse, Ctx, Replication, TURNED_TIMEOUT};
 use crate::base::SimDuration;
 use crate::wins::core::OwnChanges;
 use crate::wins::io::{About, Observation, WinsEvent};
@@ -24,25 +24,25 @@ pub const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
 
 /// A notification to be sent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Pending {
+pub(super) struct PendingPush {
     propagate: bool,
     initiator: Ipv4Addr,
 }
 
-impl Pending {
+impl PendingPush {
     /// Announces every owner, not to be passed on.
-    pub(super) fn whole(ctx: &Ctx<'_>) -> Pending {
-        Pending { propagate: false, initiator: ctx.core.own.address() }
+    pub(super) fn whole(ctx: &Ctx<'_>) -> PendingPush {
+        PendingPush { propagate: false, initiator: ctx.core.own.address() }
     }
 
     /// Announces ourselves, to be passed on.
-    pub(super) fn own_only(ctx: &Ctx<'_>) -> Pending {
-        Pending { propagate: true, initiator: ctx.core.own.address() }
+    pub(super) fn own_only(ctx: &Ctx<'_>) -> PendingPush {
+        PendingPush { propagate: true, initiator: ctx.core.own.address() }
     }
 
     /// Passes on what `initiator` began.
-    pub(super) fn passed_on(initiator: Ipv4Addr) -> Pending {
-        Pending { propagate: true, initiator }
+    pub(super) fn passed_on(initiator: Ipv4Addr) -> PendingPush {
+        PendingPush { propagate: true, initiator }
     }
 }
 
@@ -64,9 +64,9 @@ impl Replication {
                 *increments = 0;
             }
             if moved || changes.urgent > 0 {
-                self.notify(index, Pending::own_only(ctx), ctx);
+                self.notify(index, PendingPush::own_only(ctx), ctx);
             } else if reached {
-                self.notify(index, Pending::whole(ctx), ctx);
+                self.notify(index, PendingPush::whole(ctx), ctx);
             }
         }
     }
@@ -80,13 +80,13 @@ impl Replication {
         for index in 0..self.used(ctx) {
             let partner = &self.partners[index];
             if partner.push.is_some() && partner.address != sender {
-                self.notify(index, Pending::passed_on(initiator), ctx);
+                self.notify(index, PendingPush::passed_on(initiator), ctx);
             }
         }
     }
 
     /// Notifies a partner, unless communication with it failed too often just now.
-    pub(super) fn notify(&mut self, index: usize, pending: Pending, ctx: &mut Ctx<'_>) {
+    pub(super) fn notify(&mut self, index: usize, pending: PendingPush, ctx: &mut Ctx<'_>) {
         let state = &mut self.states[index];
         let recent = |&&at: &&crate::base::SimTime| ctx.now.time.since(at) <= FAILURES_WINDOW;
         if state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
@@ -111,7 +111,7 @@ impl Replication {
             |purpose| self.associations.values().find(|a| a.peer == peer && a.purpose == purpose);
         let keeps_open =
             self.partners[index].persistent && ctx.core.profile.persistent_associations;
-        let (pull, notify) = (find(Purpose::Pull), find(Purpose::Notify));
+        let (pull, notify) = (find(AssociationUse::Pull), find(AssociationUse::Notify));
         let usable = match (pull, notify) {
             (Some(pull), _) if keeps_open && !pull.is_open() => return,
             (Some(pull), _) if keeps_open && pull.is_persistent() => Some(pull),
@@ -122,15 +122,15 @@ impl Replication {
         };
         let Some(usable) = usable else {
             let purpose = match keeps_open && pull.is_none() {
-                true => Purpose::Pull,
-                false => Purpose::Notify,
+                true => AssociationUse::Pull,
+                false => AssociationUse::Notify,
             };
             self.connect(peer, purpose, ctx);
             return;
         };
-        let persistent = usable.purpose == Purpose::Pull;
+        let persistent = usable.purpose == AssociationUse::Pull;
         let (stream, handle) = (usable.stream, usable.peer_handle);
-        let Pending { propagate, .. } = pending;
+        let PendingPush { propagate, .. } = pending;
         ctx.observe(Observation::Notified { partner: peer, propagate });
         let message = Message::notification(handle, Self::notification(pending, persistent, ctx));
         ctx.send(stream, &message);
@@ -141,8 +141,8 @@ impl Replication {
         }
     }
 
-    fn notification(pending: Pending, persistent: bool, ctx: &Ctx<'_>) -> Notification {
-        let Pending { propagate, initiator } = pending;
+    fn notification(pending: PendingPush, persistent: bool, ctx: &Ctx<'_>) -> Notification {
+        let PendingPush { propagate, initiator } = pending;
         let mut owners = Self::announced_map(ctx);
         if propagate && !ctx.core.profile.propagation_circulates {
             owners.retain(|record: &OwnerRecord| Owner(record.owner) == Owner(initiator));

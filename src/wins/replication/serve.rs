@@ -4,7 +4,7 @@
 //! pull whichever way it is configured; a server that is not configured at all is turned away (Q137849).
 
 use super::apply::{in_scope, to_wire};
-use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
+use super::{AssociationUse, Ctx, JOBS_MAX, Job, JobKind, Replication};
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
@@ -92,7 +92,7 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let Some(association) = self.associations.get(&stream) else { return };
-        if association.purpose != Purpose::Serve {
+        if association.purpose != AssociationUse::Serve {
             return;
         }
         let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };

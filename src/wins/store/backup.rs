@@ -43,7 +43,7 @@ impl Backup {
                 None => owners.remove(&owner),
             };
         }
-        let mut writer = Writer::create(target)?;
+        let mut writer = BackupWriter::create(target)?;
         let mut copied = 0;
         let sequence = self.meta.sequence;
         writer.records(&mut |put| {
@@ -78,15 +78,15 @@ impl std::fmt::Debug for Backup {
 
 /// Fills a new database file.
 #[derive(Debug)]
-pub(super) struct Writer {
+pub(super) struct BackupWriter {
     database: Database,
 }
 
 /// Stores a record: key, sequence, body.
 pub(super) type Put<'a> = dyn FnMut(&[u8], u64, &[u8]) -> Result<(), StoreError> + 'a;
 
-impl Writer {
-    pub(super) fn create(target: impl StorageBackend) -> Result<Writer, StoreError> {
+impl BackupWriter {
+    pub(super) fn create(target: impl StorageBackend) -> Result<BackupWriter, StoreError> {
         if target.len().map_err(from_io)? > 0 {
             return Err(StoreError::Io("the file to write is not empty".into()));
         }
@@ -94,7 +94,7 @@ impl Writer {
             .set_cache_size(SERVED_CACHE_BYTES)
             .create_with_backend(target)
             .map_err(|error| from_redb(error.into()))?;
-        Ok(Writer { database })
+        Ok(BackupWriter { database })
     }
 
     /// Stores every record that `fill` gives to the function it is given.

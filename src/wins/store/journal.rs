@@ -31,14 +31,14 @@ const MAGIC: [u8; 4] = *b"WSJ2";
 
 /// A valid frame.
 #[derive(Copy, Clone, Debug)]
-struct Frame {
+struct JournalFrame {
     at: u64,
     /// With header, without padding.
     len: usize,
     reserved: VersionId,
 }
 
-impl Frame {
+impl JournalFrame {
     /// Where it stands, with its padding: the next frame begins at a sector again.
     fn sectors(&self) -> std::ops::Range<u64> {
         self.at..self.at + self.len.next_multiple_of(SECTOR) as u64
@@ -47,14 +47,14 @@ impl Frame {
 
 /// Everything found in a journal.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct JournalContents {
     bytes: Vec<u8>,
-    frames: BTreeMap<u64, Frame>,
+    frames: BTreeMap<u64, JournalFrame>,
 }
 
 /// A stretch of the file that holds frames not yet in the database.
 #[derive(Debug)]
-struct Piece {
+struct JournalPiece {
     start: u64,
     end: u64,
     last: u64,
@@ -62,14 +62,14 @@ struct Piece {
 
 /// An open journal.
 #[derive(Debug)]
-pub(super) struct Journal {
+pub(super) struct StoreJournal {
     backend: Box<dyn StorageBackend>,
     len: u64,
     /// The file grows by this much at once.
     step: u64,
     /// The sequence of the last frame written.
     last: u64,
-    pieces: VecDeque<Piece>,
+    pieces: VecDeque<JournalPiece>,
     /// The next frame begins a new piece.
     cut: bool,
     /// Where the last frame stands. It stays until a later one is durable: a journal in use is never empty.
@@ -77,11 +77,11 @@ pub(super) struct Journal {
     buf: Vec<u8>,
 }
 
-impl Found {
+impl JournalContents {
     /// Reads the whole journal and changes nothing.
-    pub(super) fn read(backend: &impl StorageBackend) -> Result<Found, StoreError> {
+    pub(super) fn read(backend: &impl StorageBackend) -> Result<JournalContents, StoreError> {
         let len = backend.len().map_err(from_io)?;
-        let mut found = Found { bytes: vec![0; len as usize], frames: BTreeMap::new() };
+        let mut found = JournalContents { bytes: vec![0; len as usize], frames: BTreeMap::new() };
         backend.read(0, &mut found.bytes).map_err(from_io)?;
         let mut at = 0;
         while at + HEADER <= found.bytes.len() {
@@ -157,14 +157,14 @@ impl Found {
         })
     }
 
-    fn decode(&self, frame: &Frame, changes: &mut Changes) -> Result<(), StoreError> {
+    fn decode(&self, frame: &JournalFrame, changes: &mut Changes) -> Result<(), StoreError> {
         let start = frame.at as usize;
         let payload = &self.bytes[start + HEADER..start + frame.len];
         changes.decode(payload).ok_or_else(|| damaged("its journal holds an unknown change"))
     }
 }
 
-fn parse(bytes: &[u8], at: usize) -> Option<(u64, Frame)> {
+fn parse(bytes: &[u8], at: usize) -> Option<(u64, JournalFrame)> {
     let bytes = &bytes[at..];
     let mut head = BigEndian::new(bytes);
     if head.array() != Ok(MAGIC) {
@@ -179,7 +179,8 @@ fn parse(bytes: &[u8], at: usize) -> Option<(u64, Frame)> {
     let sequence = head.u64().ok()?;
     let reserved = VersionId(head.u64().ok()?);
     let crc = head.u32().ok()?;
-    (crc == checksum(&bytes[..len])).then_some((sequence, Frame { at: at as u64, len, reserved }))
+    (crc == checksum(&bytes[..len]))
+        .then_some((sequence, JournalFrame { at: at as u64, len, reserved }))
 }
 
 fn checksum(frame: &[u8]) -> u32 {
@@ -189,7 +190,7 @@ fn checksum(frame: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-impl Journal {
+impl StoreJournal {
     /// Takes the journal into use after `last`, up to which the database holds everything: writes an empty
     /// frame, durable when this returns. The file grows in multiples of `step` bytes.
     ///
@@ -197,16 +198,16 @@ impl Journal {
     /// stand there until a checkpoint has written a later one.
     pub(super) fn begin(
         backend: Box<dyn StorageBackend>,
-        found: &Found,
+        found: &JournalContents,
         last: u64,
         reserved: VersionId,
         step: u64,
-    ) -> Result<Journal, StoreError> {
+    ) -> Result<StoreJournal, StoreError> {
         let len = backend.len().map_err(from_io)?;
         // The last frame stays until the new one is durable.
         let kept = found.frames.last_key_value().map(|(_, frame)| frame);
-        let last_frame = kept.map_or(0..0, Frame::sectors);
-        let mut journal = Journal {
+        let last_frame = kept.map_or(0..0, JournalFrame::sectors);
+        let mut journal = StoreJournal {
             backend,
             len,
             step,
@@ -266,7 +267,7 @@ impl Journal {
                 (piece.end, piece.last) = (self.last_frame.end, sequence)
             }
             _ => {
-                let piece = Piece { start: at, end: self.last_frame.end, last: sequence };
+                let piece = JournalPiece { start: at, end: self.last_frame.end, last: sequence };
                 self.pieces.push_back(piece);
                 self.cut = false;
             }

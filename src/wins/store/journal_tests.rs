@@ -185,7 +185,7 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
     let copy = Pair::default();
     assert_eq!(backup.write(copy.file.clone()).unwrap(), 290);
     let identity = |pair: &Pair| identify(&pair.file).unwrap().unwrap();
-    assert_eq!(identity(&copy), Identity { address: Some(ADDRESS), is_backup: true });
+    assert_eq!(identity(&copy), StoreIdentity { address: Some(ADDRESS), is_backup: true });
     // Nobody has to say that it is one; once it is in use, the counter stays.
     for _ in 0..2 {
         let store = copy.open().unwrap();

@@ -18,8 +18,8 @@
 //!
 //! * [`WinsStore::open`]: one file, each commit one `redb` transaction. For simulated disks.
 //! * [`WinsStore::open_journaled`]: a commit is one frame in the journal and one sync, wherever its records
-//!   lie in the tree. Now and then a [`Checkpoint`] writes what gathered into the `redb` file; it can run
-//!   on another thread meanwhile. After [`WinsStore::close`] the `redb` file is complete by itself.
+//!   lie in the tree. Now and then a [`StoreCheckpoint`] writes what gathered into the `redb` file; it can
+//!   run on another thread meanwhile. After [`WinsStore::close`] the `redb` file is complete by itself.
 //!
 //! A file that is damaged, foreign or of another format is left as it was, byte for byte: it is first
 //! opened and read as a whole through an overlay in memory ([`guard`]). What is intact in a damaged one is
@@ -38,16 +38,16 @@ mod tables;
 
 pub use self::backup::Backup;
 pub use self::error::StoreError;
-pub use self::salvage::{Identity, Salvaged, identify, restore, salvage};
+pub use self::salvage::{Salvaged, StoreIdentity, identify, restore, salvage};
 
 use self::changes::{Changes, Gathered};
 use self::error::{damaged, from_io, from_redb};
 use self::guard::Overlay;
-use self::journal::{Found, Journal};
+use self::journal::{JournalContents, StoreJournal};
 use self::tables::Meta;
 use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;
-use super::server::Loaded;
+use super::server::LoadedStore;
 use crate::base::Outbox;
 use redb::{Builder, Database, StorageBackend, TableHandle};
 use std::io;
@@ -138,7 +138,7 @@ pub struct WinsStore {
 /// The half of a store that only a journaled one has.
 #[derive(Debug)]
 struct Journaled {
-    journal: Journal,
+    journal: StoreJournal,
     checkpoint_at: u64,
     /// Committed, and neither in the database nor on the way to it.
     newer: Changes,
@@ -151,13 +151,13 @@ struct Journaled {
 /// Changes on their way from the journal into the database. It may run on another thread while the store
 /// goes on committing.
 #[derive(Debug)]
-pub struct Checkpoint {
+pub struct StoreCheckpoint {
     database: Arc<Database>,
     changes: Arc<Changes>,
     meta: Meta,
 }
 
-impl Checkpoint {
+impl StoreCheckpoint {
     /// Writes the changes, durable when it returns. Then give it back: [`WinsStore::end_checkpoint`].
     ///
     /// # Errors
@@ -214,7 +214,7 @@ impl WinsStore {
         B: StorageBackend + Clone,
         J: StorageBackend,
     {
-        let found = Found::read(&journal)?;
+        let found = JournalContents::read(&journal)?;
         if found.is_foreign() {
             return Err(StoreError::ForeignJournal);
         }
@@ -237,7 +237,7 @@ impl WinsStore {
             tables::write(&database, &newer, Some(&meta), last).map_err(from_redb)?;
         }
         let step = options.journal_step.max(1);
-        let journal = Journal::begin(Box::new(journal), &found, last, meta.reserved, step)?;
+        let journal = StoreJournal::begin(Box::new(journal), &found, last, meta.reserved, step)?;
         meta.journal = true;
         if meta != before {
             tables::write(&database, &Changes::default(), Some(&meta), last).map_err(from_redb)?;
@@ -321,7 +321,7 @@ impl WinsStore {
 
     /// Begins to move what was committed from the journal into the database. `None` if there is nothing to
     /// move, or it is already being moved.
-    pub fn begin_checkpoint(&mut self) -> Option<Checkpoint> {
+    pub fn begin_checkpoint(&mut self) -> Option<StoreCheckpoint> {
         let journaled = self.journaled.as_mut()?;
         if journaled.on_the_way.is_some() || journaled.newer.is_empty() || journaled.failed {
             return None;
@@ -329,11 +329,11 @@ impl WinsStore {
         let changes = Arc::new(std::mem::take(&mut journaled.newer));
         journaled.on_the_way = Some(changes.clone());
         let meta = Meta { sequence: journaled.journal.cut(), ..self.meta };
-        Some(Checkpoint { database: self.database.clone(), changes, meta })
+        Some(StoreCheckpoint { database: self.database.clone(), changes, meta })
     }
 
     /// The checkpoint has run without an error: its space in the journal is free again.
-    pub fn end_checkpoint(&mut self, checkpoint: Checkpoint) {
+    pub fn end_checkpoint(&mut self, checkpoint: StoreCheckpoint) {
         self.meta.sequence = checkpoint.meta.sequence;
         if let Some(journaled) = &mut self.journaled {
             journaled.journal.free(checkpoint.meta.sequence);
@@ -371,7 +371,7 @@ impl WinsStore {
     ///
     /// # Errors
     /// The disk failed, or a record does not decode.
-    pub fn load(&self) -> Result<Loaded, StoreError> {
+    pub fn load(&self) -> Result<LoadedStore, StoreError> {
         let mut loaded = tables::load(&self.database, &self.newer())?;
         loaded.reserve = self.meta.reserved;
         Ok(loaded)
@@ -433,7 +433,7 @@ fn open_tables(
 /// Reads everything in the database and its journal without touching either.
 fn check_whole(
     file: impl StorageBackend + Clone,
-    found: &Found,
+    found: &JournalContents,
     options: &StoreOptions,
 ) -> Result<(), StoreError> {
     let overlay = Overlay::new(file.clone()).map_err(from_io)?;
@@ -461,7 +461,7 @@ fn check_whole(
 }
 
 /// Whether the file is still to be made: empty, or its creation was cut off before anything was in it.
-fn is_new(file: &impl StorageBackend, found: &Found) -> Result<bool, StoreError> {
+fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, StoreError> {
     let len = file.len().map_err(from_io)?;
     if len > 0 && !has_zero_magic(file).map_err(from_io)? {
         return Ok(false);

@@ -93,8 +93,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     }
 
     fn tables_of(&self, slot: usize) -> Option<BTreeMap<String, Root>> {
-        struct Tables(BTreeMap<String, Root>);
-        impl Visitor for Tables {
+        struct StoreTables(BTreeMap<String, Root>);
+        impl Visitor for StoreTables {
             fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
                 for (name, definition) in entries {
                     let root = root_of(definition);
@@ -109,7 +109,7 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         let slot = &self.header[slot..];
         let page = u64::from_le_bytes(*slot[8..].first_chunk()?);
         let root = Root { page: (slot[1] != 0).then_some(page), entries: 0 };
-        let mut tables = Tables(BTreeMap::new());
+        let mut tables = StoreTables(BTreeMap::new());
         self.walk(root, Widths { key: None, value: None }, &mut tables).ok()?;
         (!tables.0.is_empty()).then_some(tables.0)
     }
@@ -210,10 +210,10 @@ fn root_of(definition: &[u8]) -> Option<Root> {
 }
 
 /// A key and its value.
-pub(super) type Entry<'a> = (&'a [u8], &'a [u8]);
+pub(super) type PageEntry<'a> = (&'a [u8], &'a [u8]);
 
 /// The entries of a leaf page that are in bounds, and whether these are all it says it has.
-pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<Entry<'_>>, bool) {
+pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     let mut entries = Vec::new();
     if bytes.len() < 4 || bytes[0] != LEAF {
         return (entries, false);

@@ -13,11 +13,11 @@
 //! With a backup ([`restore`]) the same is done on top of it: a backup is older than the journal, and what
 //! was answered since stands there.
 
-use super::backup::Writer;
+use super::backup::BackupWriter;
 use super::changes::Changes;
 use super::error::{StoreError, from_io, from_redb};
 use super::guard::Overlay;
-use super::journal::Found;
+use super::journal::JournalContents;
 use super::pages::{self, KeyRange, Pages, Root, Visitor, Widths};
 use super::tables::{self, CHECK_KEY, FORMAT_KEY, META, Meta, RECORDS, unseal};
 use super::{FORMAT, SERVED_CACHE_BYTES, StoreOptions, VERSION_JUMP, open_tables};
@@ -60,7 +60,7 @@ pub fn salvage(
     address: Option<Ipv4Addr>,
 ) -> Result<Salvaged, StoreError> {
     let pages = Pages::new(file)?;
-    let found = Found::read(journal)?;
+    let found = JournalContents::read(journal)?;
     let mut walk = Walk::default();
     let tables = choose(pages.tables());
     let meta = read_meta(&pages, tables.get(META.name()))?;
@@ -103,7 +103,7 @@ pub fn salvage(
 
 /// Whose a database is.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Identity {
+pub struct StoreIdentity {
     /// The server it belongs to, once one has claimed it.
     pub address: Option<Ipv4Addr>,
     /// Whether it is a copy that nobody has used since.
@@ -114,10 +114,10 @@ pub struct Identity {
 ///
 /// # Errors
 /// It cannot be read.
-pub fn identify(file: &impl StorageBackend) -> Result<Option<Identity>, StoreError> {
+pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
     let pages = Pages::new(file)?;
     let meta = read_meta(&pages, choose(pages.tables()).get(META.name()))?;
-    Ok(meta.map(|meta| Identity { address: meta.address, is_backup: meta.backup }))
+    Ok(meta.map(|meta| StoreIdentity { address: meta.address, is_backup: meta.backup }))
 }
 
 /// Makes a new database in `target`, an empty file, from a backup and everything newer that is intact in a
@@ -140,7 +140,7 @@ pub fn restore(
     }
     let (copy, copied) = open_tables(Overlay::new(backup).map_err(from_io)?, SERVED_CACHE_BYTES)?;
     copied.check_owner(options)?;
-    let found = Found::read(journal)?;
+    let found = JournalContents::read(journal)?;
     let pages = Pages::new(file)?;
     let mut walk = Walk::default();
     let tables = choose(pages.tables());
@@ -259,7 +259,7 @@ fn read_meta(
 /// many were found.
 fn search(
     pages: &Pages<'_, impl StorageBackend>,
-    found: &Found,
+    found: &JournalContents,
     base: u64,
     walk: &mut Walk,
 ) -> Result<u64, StoreError> {
@@ -333,7 +333,7 @@ fn write(
     }
     let meta = meta(highest);
     owners.remove(&Owner(meta.address.unwrap_or(Ipv4Addr::UNSPECIFIED)));
-    let mut writer = Writer::create(target)?;
+    let mut writer = BackupWriter::create(target)?;
     writer.records(&mut |put| {
         let mut each = records.iter();
         each.try_for_each(|(key, (sequence, body))| put(key, (*sequence).min(meta.sequence), body))

@@ -140,7 +140,7 @@ fn every_page_damaged_in_every_way() {
         let image = used.pair.file.bytes();
         let mut chance = Streams::new(3).stream("damage");
         let mut journaled = Changes::default();
-        for (_, mut changes) in Found::read(&used.pair.journal).unwrap().salvage(0).0 {
+        for (_, mut changes) in JournalContents::read(&used.pair.journal).unwrap().salvage(0).0 {
             journaled.append(&mut changes);
         }
         for page in 0..image.len() / PAGE {

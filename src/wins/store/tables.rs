@@ -7,7 +7,7 @@
 //! | `owners` | owner's address as a number | highest version ever seen of it |
 
 use super::super::record::{NameRecord, Owner, VersionId};
-use super::super::server::Loaded;
+use super::super::server::LoadedStore;
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
 use super::{Committed, FORMAT, StoreOptions, VERSION_JUMP};
@@ -248,8 +248,8 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
 }
 
 /// Everything in the tables, except records that `newer` knows better.
-pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<Loaded, StoreError> {
-    let mut loaded = Loaded::default();
+pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStore, StoreError> {
+    let mut loaded = LoadedStore::default();
     let transaction = database.begin_read().map_err(|error| from_redb(error.into()))?;
     let known = |key: &[u8]| newer.iter().any(|changes| changes.records.contains_key(key));
     let mut bytes = Vec::new();

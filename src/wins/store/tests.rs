@@ -73,7 +73,7 @@ pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
 fn what_was_committed_is_loaded_and_nothing_else() {
     let memory = Memory::default();
     let mut store = WinsStore::open(memory.clone()).unwrap();
-    assert_eq!(store.load().unwrap(), Loaded::default());
+    assert_eq!(store.load().unwrap(), LoadedStore::default());
     assert_eq!(store.commit().unwrap(), Committed::default());
     put(&mut store, &record(1, 1));
     put(&mut store, &record(2, 2));
@@ -94,7 +94,7 @@ fn what_was_committed_is_loaded_and_nothing_else() {
     put(&mut store, &record(3, 3));
     drop(store);
     let loaded = WinsStore::open(memory).unwrap().load().unwrap();
-    let expected = Loaded {
+    let expected = LoadedStore {
         records: vec![record(2, 2)],
         maxima: vec![(partner, VersionId(9))],
         reserve: VersionId(1024),

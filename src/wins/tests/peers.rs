@@ -3,8 +3,8 @@
 use super::*;
 use crate::wins::replication::Replication;
 use crate::wire::replication::{
-    Body, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, Start,
-    StopReason,
+    Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
+    ReplicationBody, Start, StopReason,
 };
 use NameKind::*;
 use Origin::*;
@@ -43,7 +43,9 @@ fn say(bench: &mut Bench, message: &Message) -> Vec<Message> {
 /// Opens the association and returns the server's handle.
 fn open(bench: &mut Bench, minor: u16) -> u32 {
     let answers = say(bench, &Message::start_request(HANDLE, minor));
-    let [Message { handle: HANDLE, body: Body::StartResponse(start), .. }] = &answers[..] else {
+    let [Message { handle: HANDLE, body: ReplicationBody::StartResponse(start), .. }] =
+        &answers[..]
+    else {
         panic!("{answers:?}");
     };
     start.sender_handle
@@ -58,7 +60,7 @@ fn pulled(bench: &mut Bench) -> Option<Vec<String>> {
     let handle = open(bench, 5);
     let answers = say(bench, &Message::records_request(handle, everything(OWN)));
     match &answers[..] {
-        [Message { body: Body::RecordsResponse(records), .. }] => {
+        [Message { body: ReplicationBody::RecordsResponse(records), .. }] => {
             Some(records.iter().map(|record| record.name.to_string()).collect())
         }
         _ => None,
@@ -76,10 +78,12 @@ fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
     let mut bench = connected(nt40(), vec![partner()]);
     let handle = open(&mut bench, 1);
     let answers = say(&mut bench, &Message::map_request(handle));
-    let Body::MapResponse { owners, .. } = &answers[0].body else { panic!("{answers:?}") };
+    let ReplicationBody::MapResponse { owners, .. } = &answers[0].body else {
+        panic!("{answers:?}")
+    };
     assert_eq!((owners[0].owner, owners[0].version_max), (OWN, 4));
     let answers = say(&mut bench, &Message::records_request(handle, everything(OWN)));
-    let Body::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
+    let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     let found: Vec<(String, ReplicaState, u64, bool)> =
         records.iter().map(|r| (r.name.to_string(), r.state, r.version, r.replica)).collect();
     let row = |name: &str, state, version| (name.to_string(), state, version, false);
@@ -94,12 +98,12 @@ fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
     // A range, and a replica, which is marked as one.
     let range = OwnerRecord::new(OWN, 2, 3);
     let answers = say(&mut bench, &Message::records_request(handle, range));
-    let Body::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
+    let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     assert_eq!(records.iter().map(|r| r.version).collect::<Vec<_>>(), [3]);
     let third = Ipv4Addr::new(10, 9, 9, 3);
     bench.seed("X", (Unique, Active, Dynamic), third, &[host(9)]);
     let answers = say(&mut bench, &Message::records_request(handle, everything(third)));
-    let Body::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
+    let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     assert!(records.len() == 1 && records[0].replica);
 }
 
@@ -108,7 +112,8 @@ fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
 fn handles_and_versions_of_an_association() {
     let mut bench = connected(nt40(), Vec::new());
     let mut strange = Message::start_request(HANDLE, 5);
-    strange.body = Body::StartRequest(Start { sender_handle: HANDLE, major: 3, minor: 5 });
+    strange.body =
+        ReplicationBody::StartRequest(Start { sender_handle: HANDLE, major: 3, minor: 5 });
     assert_eq!(say(&mut bench, &strange), [], "another major version is dropped");
     let first = open(&mut bench, 3);
     assert_eq!(open(&mut bench, 1), first, "a second start brings the same handle");
@@ -130,7 +135,7 @@ fn a_stranger_may_start_but_not_pull() {
             false => Message::map_request(handle),
         };
         let answers = say(&mut bench, &request);
-        assert!(matches!(answers[0].body, Body::Stop(StopReason::Error)), "{answers:?}");
+        assert!(matches!(answers[0].body, ReplicationBody::Stop(StopReason::Error)), "{answers:?}");
         assert!(closed(&bench) && bench.saw(WinsEvent::PullRefused));
     }
     assert_eq!(WinsEvent::PullRefused.number(WinsVersion::Nt35), Some(4121));
@@ -148,7 +153,10 @@ fn a_strangers_notification_is_dropped() {
     let mut bench = connected(nt40(), Vec::new());
     let handle = open(&mut bench, 5);
     let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
-    assert!(answers.iter().all(|m| !matches!(m.body, Body::RecordsRequest(_))), "{answers:?}");
+    assert!(
+        answers.iter().all(|m| !matches!(m.body, ReplicationBody::RecordsRequest(_))),
+        "{answers:?}"
+    );
     assert!(bench.saw(WinsEvent::NotificationRefused));
     assert!(!bench.saw(WinsEvent::NotificationAccepted));
 }
@@ -209,20 +217,25 @@ fn after_a_plain_notification_the_roles_turn_on_its_connection() {
     let handle = open(&mut bench, 1);
     let before = bench.connects.len();
     let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
-    let [Message { handle: HANDLE, body: Body::RecordsRequest(wanted), .. }] = &answers[..] else {
+    let [Message { handle: HANDLE, body: ReplicationBody::RecordsRequest(wanted), .. }] =
+        &answers[..]
+    else {
         panic!("{answers:?}");
     };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (OTHER, 1, 7));
     assert_eq!(bench.connects.len(), before, "no connection of its own");
     let answers = say(&mut bench, &Message::records_response(handle, Vec::new()));
-    assert!(matches!(answers[0].body, Body::Stop(StopReason::Normal)), "{answers:?}");
+    assert!(matches!(answers[0].body, ReplicationBody::Stop(StopReason::Normal)), "{answers:?}");
     assert!(closed(&bench) && bench.saw(WinsEvent::NoRecordsInRange));
     // The same news again: nothing is asked for.
     bench.closed.clear();
     bench.give(WinsInput::StreamOpened { stream: STREAM, peer: OTHER });
     let handle = open(&mut bench, 1);
     let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
-    assert!(matches!(answers[..], [Message { body: Body::Stop(StopReason::Normal), .. }]));
+    assert!(matches!(
+        answers[..],
+        [Message { body: ReplicationBody::Stop(StopReason::Normal), .. }]
+    ));
 }
 
 // rule: assoc/persistent, assoc/no-answer-8-9
@@ -293,9 +306,11 @@ fn replicas_are_compared_with_what_their_owner_holds() {
     };
     bench.give(WinsInput::StreamConnected { stream });
     let start = bench.streamed.last().unwrap().1.clone();
-    let Body::StartRequest(Start { sender_handle, .. }) = start.body else { panic!("{start:?}") };
+    let ReplicationBody::StartRequest(Start { sender_handle, .. }) = start.body else {
+        panic!("{start:?}")
+    };
     let asked = tell(&mut bench, Message::start_response(sender_handle, HANDLE, 5));
-    let Body::RecordsRequest(wanted) = asked[0].body else { panic!("{asked:?}") };
+    let ReplicationBody::RecordsRequest(wanted) = asked[0].body else { panic!("{asked:?}") };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (OTHER, 1, 4));
     // A is as it was, B has changed, under C's version there is another name, D is gone.
     let held = vec![replica("A", 1, 1), replica("B", 9, 20), replica("E", 3, 30)];

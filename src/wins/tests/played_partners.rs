@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::wire::replication::{
-    Body, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, StopReason, VERSION_MINOR_W2K,
+    OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState, ReplicationBody, StopReason,
+    VERSION_MINOR_W2K,
 };
 
 /// Its partners.
@@ -56,7 +57,7 @@ impl Bench {
     pub fn with_partners(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
         let mut bench = Bench::stopped(profile);
         bench.server.replication = replication::Replication::new(partners);
-        bench.server.load(Loaded::default());
+        bench.server.load(LoadedStore::default());
         bench.now.wall = WallTime(0) + SimDuration::from_days(100) + SimDuration::from_hours(10);
         bench.give(WinsInput::Start);
         bench
@@ -119,7 +120,7 @@ impl Bench {
         let stream = self.connect_from(peer);
         self.say(stream, &Message::start_request(PEER_HANDLE, minor));
         let answer = self.heard_one(stream);
-        let Body::StartResponse(start) = answer.body else { panic!("{answer:?}") };
+        let ReplicationBody::StartResponse(start) = answer.body else { panic!("{answer:?}") };
         assert_eq!(answer.handle, PEER_HANDLE);
         Conn { stream, handle: start.sender_handle }
     }
@@ -130,7 +131,7 @@ impl Bench {
         let (_, stream, _) = self.connects.remove(at.expect("the server connects to this peer"));
         self.give(WinsInput::StreamConnected { stream });
         let request = self.heard_one(stream);
-        let Body::StartRequest(start) = request.body else { panic!("{request:?}") };
+        let ReplicationBody::StartRequest(start) = request.body else { panic!("{request:?}") };
         assert_eq!(request.handle, 0);
         let handle = start.sender_handle;
         let conn = Conn { stream, handle };
@@ -162,10 +163,10 @@ impl Bench {
             let (_, message) = self.streamed.remove(at);
             assert_eq!(message.handle, PEER_HANDLE);
             match message.body {
-                Body::MapRequest => {
+                ReplicationBody::MapRequest => {
                     self.say(conn.stream, &Message::map_response(conn.handle, map.to_vec()));
                 }
-                Body::RecordsRequest(wanted) => {
+                ReplicationBody::RecordsRequest(wanted) => {
                     asked.push(wanted);
                     let fitting = records
                         .iter()
@@ -173,7 +174,7 @@ impl Bench {
                     let records = fitting.cloned().collect();
                     self.say(conn.stream, &Message::records_response(conn.handle, records));
                 }
-                Body::Stop(StopReason::Normal) => break,
+                ReplicationBody::Stop(StopReason::Normal) => break,
                 other => panic!("{other:?}"),
             }
         }
@@ -185,8 +186,11 @@ impl Bench {
         let top = records.iter().map(|record| record.version).max().unwrap_or(0);
         self.operate(OperatorAction::PullNow { partner: Some(peer) });
         let map = [up_to(owner, top)];
-        let open =
-            self.streamed.iter().find(|(_, m)| m.body == Body::MapRequest).map(|(on, _)| *on);
+        let open = self
+            .streamed
+            .iter()
+            .find(|(_, m)| m.body == ReplicationBody::MapRequest)
+            .map(|(on, _)| *on);
         match self.opened.iter().find(|conn| Some(conn.stream) == open).copied() {
             Some(conn) => self.pulled_on(conn, &map, records),
             None => self.pulled(peer, &map, records),

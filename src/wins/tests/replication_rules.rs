@@ -11,8 +11,8 @@ use crate::wins::{
 use crate::wire::ScopeId;
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
-    Body, Member, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, Start,
-    StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
+    ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
 use std::net::Ipv4Addr;
 
@@ -31,13 +31,17 @@ fn notification(conn: Conn, persistent: bool, propagate: bool, owners: &[OwnerRe
 /// Only what is asked for leaves the connection: maps and records.
 fn map_of(bench: &mut Bench, conn: Conn) -> Vec<OwnerRecord> {
     bench.say(conn.stream, &Message::map_request(conn.handle));
-    let Body::MapResponse { owners, .. } = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::MapResponse { owners, .. } = bench.heard_one(conn.stream).body else {
+        panic!()
+    };
     owners
 }
 
 fn records_of(bench: &mut Bench, conn: Conn, wanted: OwnerRecord) -> Vec<ReplicaRecord> {
     bench.say(conn.stream, &Message::records_request(conn.handle, wanted));
-    let Body::RecordsResponse(records) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::RecordsResponse(records) = bench.heard_one(conn.stream).body else {
+        panic!()
+    };
     records
 }
 
@@ -48,12 +52,12 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
     let (one, two) = (bench.associate(A, 5), bench.associate(A, 5));
     assert_ne!(one.handle, two.handle);
     bench.say(one.stream, &Message::start_request(PEER_HANDLE, 5));
-    let Body::StartResponse(start) = bench.heard_one(one.stream).body else { panic!() };
+    let ReplicationBody::StartResponse(start) = bench.heard_one(one.stream).body else { panic!() };
     assert_eq!(start.sender_handle, one.handle, "a second start gets the same handle");
     // The handle of the other connection: answered there, and only for maps.
     bench.say(two.stream, &Message::map_request(one.handle));
     assert!(bench.heard(two.stream).is_empty());
-    assert!(matches!(bench.heard_one(one.stream).body, Body::MapResponse { .. }));
+    assert!(matches!(bench.heard_one(one.stream).body, ReplicationBody::MapResponse { .. }));
     bench.say(two.stream, &Message::records_request(one.handle, up_to(OWN, 9)));
     bench.say(two.stream, &Message::map_request(0));
     bench.say(two.stream, &Message::stop(one.handle, StopReason::Error));
@@ -78,7 +82,7 @@ fn a_message_without_the_bits_of_wins_is_answered_strangely_or_logged() {
     let (answers, _) = strange(w2k3());
     let start = Start { sender_handle: 0x0A, major: 1, minor: 0 };
     assert_eq!((answers[0].reserved, answers[0].handle), (0x8583, 0));
-    assert_eq!(answers[0].body, Body::StartRequest(start));
+    assert_eq!(answers[0].body, ReplicationBody::StartRequest(start));
     let (answers, logged) = strange(profile(WinsVersion::Nt35, 0));
     assert!(answers.is_empty() && logged);
 }
@@ -89,8 +93,10 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let stream = bench.connect_from(A);
     let odd = Start { sender_handle: 1, major: 3, minor: 5 };
-    let message =
-        Message { body: Body::StartRequest(odd), ..Message::start_request(1, VERSION_MINOR_W2K) };
+    let message = Message {
+        body: ReplicationBody::StartRequest(odd),
+        ..Message::start_request(1, VERSION_MINOR_W2K)
+    };
     bench.say(stream, &message);
     assert!(bench.streamed.is_empty() && bench.closed.is_empty());
     for (minor, persistent) in [(VERSION_MINOR_W2K, true), (4, false), (VERSION_MINOR_NT4, false)] {
@@ -103,7 +109,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
         }
         let told = bench.heard(conn.stream);
         let told = told.iter().filter_map(|m| match &m.body {
-            Body::Notification(notification) => Some(notification.persistent),
+            ReplicationBody::Notification(notification) => Some(notification.persistent),
             _ => None,
         });
         let told: Vec<bool> = told.collect();
@@ -118,7 +124,7 @@ fn strangers_are_turned_away() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let conn = bench.associate(STRANGER, 5);
     bench.say(conn.stream, &Message::map_request(conn.handle));
-    assert_eq!(bench.heard_one(conn.stream).body, Body::Stop(StopReason::Error));
+    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Error));
     assert!(bench.closed.contains(&conn.stream) && bench.saw(WinsEvent::PullRefused));
     let conn = bench.associate(STRANGER, 5);
     bench.say(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
@@ -198,7 +204,9 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
     let map = vec![OwnerRecord::new(STRANGER, 4, 8), up_to(A, 2)];
     bench.say(from_b.stream, &Message::map_response(from_b.handle, map));
     let wanted = |message: Message| match message.body {
-        Body::RecordsRequest(wanted) => (wanted.owner, wanted.version_min, wanted.version_max),
+        ReplicationBody::RecordsRequest(wanted) => {
+            (wanted.owner, wanted.version_min, wanted.version_max)
+        }
         other => panic!("{other:?}"),
     };
     assert_eq!(wanted(bench.heard_one(from_a.stream)), (A, 1, 3));
@@ -208,7 +216,7 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
     assert_eq!((bench.maximum(A), bench.maximum(STRANGER)), (3, 8), "as announced, holes or not");
     assert!(bench.saw(WinsEvent::NoRecordsInRange));
     for conn in [from_a, from_b] {
-        assert_eq!(bench.heard_one(conn.stream).body, Body::Stop(StopReason::Normal));
+        assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
         assert!(bench.closed.contains(&conn.stream));
     }
     // Nothing new: nothing is asked.
@@ -226,8 +234,8 @@ fn an_empty_range_is_logged_and_was_an_error_in_35() {
         assert!(bench.saw(WinsEvent::RangeEmpty));
         bench.heard_one(conn.stream).body
     };
-    assert_eq!(ask(nt40()), Body::RecordsResponse(Vec::new()));
-    assert_eq!(ask(profile(WinsVersion::Nt35, 0)), Body::Stop(StopReason::Error));
+    assert_eq!(ask(nt40()), ReplicationBody::RecordsResponse(Vec::new()));
+    assert_eq!(ask(profile(WinsVersion::Nt35, 0)), ReplicationBody::Stop(StopReason::Error));
 }
 
 // rule: pull/self-higher, pull/own-records, conflict/order/never-own, event/4274-4295, backup/own-records
@@ -362,7 +370,7 @@ fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
     bench.feed(B, B, &[unique("B#20", 4, 4)]);
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: false });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let Body::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
     assert!(!told.persistent && !told.propagate && told.initiator == OWN);
     let owners: Vec<Ipv4Addr> = told.owners.iter().map(|o| o.owner).collect();
     assert_eq!(owners, [OWN, B], "all owners without propagation");
@@ -371,15 +379,17 @@ fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
     bench.say(conn.stream, &Message::stop(conn.handle, StopReason::Normal));
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: true });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let Body::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
     assert!(told.propagate && told.owners.len() == 1 && told.owners[0].owner == OWN);
     // And the other way: only the notifier is asked, and only for what is newer.
     let conn = bench.associate(A, VERSION_MINOR_NT4);
     bench.say(conn.stream, &notification(conn, false, false, &[up_to(A, 2), up_to(B, 4)]));
-    let Body::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+        panic!()
+    };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 2));
     bench.say(conn.stream, &Message::records_response(conn.handle, vec![unique("A#20", 2, 2)]));
-    assert_eq!(bench.heard_one(conn.stream).body, Body::Stop(StopReason::Normal));
+    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
 }
 
 // rule: partner/address-change, trigger/address-change
@@ -401,7 +411,9 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
         assert_eq!(!bench.connects.is_empty(), told_of_addresses);
         if told_of_addresses {
             let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-            let Body::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+            let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else {
+                panic!()
+            };
             assert!(told.propagate && told.initiator == OWN);
             assert!(told.owners.len() == 1 && told.owners[0].owner == OWN);
         }
@@ -420,7 +432,7 @@ fn passed_on(profile: WinsProfile, records: &[ReplicaRecord]) -> Vec<(Ipv4Addr, 
         return Vec::new();
     }
     let conn = bench.take_connect(B, VERSION_MINOR_NT4);
-    let Body::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
     assert!(told.propagate);
     vec![(told.initiator, told.owners.iter().map(|o| o.owner).collect())]
 }
@@ -442,7 +454,7 @@ fn banned_owners_are_not_asked_for_and_leave_no_members_behind() {
     let ban = |profile: WinsProfile| WinsProfile { persona_non_grata: vec![STRANGER], ..profile };
     let list = |members: &[(Ipv4Addr, u8)]| {
         let members =
-            members.iter().map(|&(owner, n)| Member { owner, address: host(n) }).collect();
+            members.iter().map(|&(owner, n)| ReplicaMember { owner, address: host(n) }).collect();
         let addresses = ReplicaAddresses::SpecialGroup(members);
         ReplicaRecord::new(name("CORP#1C"), ScopeId::none(), 3, addresses)
     };
@@ -497,10 +509,12 @@ fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
     bench.connects.clear();
     bench.operate(OperatorAction::CheckConsistency);
     let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-    let Body::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+        panic!()
+    };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 3));
     bench.say(conn.stream, &Message::records_response(conn.handle, held.to_vec()));
-    assert_eq!(bench.heard_one(conn.stream).body, Body::Stop(StopReason::Normal));
+    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
     assert!(bench.closed.contains(&conn.stream), "never kept");
     bench
 }
@@ -580,7 +594,9 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
         bench.connects.clear();
         bench.wait_for_connect(DAY * 2).expect("a check");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-        let Body::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else { panic!() };
+        let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+            panic!()
+        };
         asked.push(wanted.owner);
         let n = owners.iter().position(|&o| o == wanted.owner).unwrap();
         bench.say(conn.stream, &Message::records_response(conn.handle, held(n)));
@@ -670,7 +686,7 @@ fn start_and_changed_values_pull_and_start_notifies_where_told() {
     lazy.push.as_mut().unwrap().at_start = true;
     let mut bench = Bench::with_partners(nt40(), vec![lazy]);
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    assert!(matches!(bench.heard_one(conn.stream).body, Body::Notification(_)));
+    assert!(matches!(bench.heard_one(conn.stream).body, ReplicationBody::Notification(_)));
 }
 
 // rule: partner/pull-interval, trigger/interval

@@ -60,7 +60,7 @@ fn versions_go_on_above_the_reserve_after_a_restart() {
     let mut bench = Bench::stopped(nt40());
     let reserve = VersionId(VERSION_RESERVE);
     let maxima = vec![(Owner(OTHER), VersionId(9))];
-    bench.server.load(Loaded { records, maxima, reserve });
+    bench.server.load(LoadedStore { records, maxima, reserve });
     bench.give(WinsInput::Start);
     bench.register(2, "B", Unique);
     assert_eq!(bench.get("B").unwrap().version, VersionId(VERSION_RESERVE + 1));
@@ -72,7 +72,7 @@ fn versions_go_on_above_the_reserve_after_a_restart() {
 #[test]
 fn the_counter_starts_at_its_configured_value() {
     let mut bench = Bench::stopped(WinsProfile { version_start: 5000, ..nt40() });
-    bench.server.load(Loaded::default());
+    bench.server.load(LoadedStore::default());
     bench.give(WinsInput::Start);
     bench.register(1, "A", Unique);
     assert_eq!(bench.get("A").unwrap().version, VersionId(5001));

@@ -174,7 +174,7 @@ fn with_partner(profile: WinsProfile, interval: SimDuration) -> Bench {
 fn a_paused_server_answers_nothing_before_its_first_replication() {
     let paused = WinsProfile { pause_until_replicated: true, ..nt40() };
     let mut bench = with_partner(paused, HOUR);
-    let old = Loaded::default();
+    let old = LoadedStore::default();
     bench.server.load(old);
     bench.give(WinsInput::Start);
     bench.seed("A", (Unique, Active, Dynamic), OWN, &[host(1)]);

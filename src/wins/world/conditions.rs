@@ -7,7 +7,7 @@ use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
 use crate::nbt::world::words::ASKED_NAME;
 use crate::scenario::diagnose::{Basis, Mistake};
-use crate::scenario::document::{Table, Value};
+use crate::scenario::document::{Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::parameters::Worded;
@@ -27,7 +27,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
         "Whoever is asked gives the same answer: replication has brought every change to every server.",
         |build, entry| {
             let servers = match entry.node.value {
-                Value::Switch(_) => build.plan.wins_servers().collect(),
+                Toml::Switch(_) => build.plan.wins_servers().collect(),
                 _ => build.wins_hosts(&entry.node),
             };
             if servers.len() < 2 {

@@ -5,7 +5,7 @@ use super::words::PARAMETERS;
 use crate::measure::figures::so_many;
 use crate::net::SubnetId;
 use crate::scenario::diagnose::{Basis, Mistake};
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::parameters::{set_parameters, word_of};
 use crate::scenario::{Build, HostProfile, HostRef, values};
 use crate::wins::{
@@ -38,7 +38,7 @@ impl Build<'_> {
     }
 
     /// One WINS server: a host that runs it, or a cluster's.
-    pub(crate) fn wins_host(&mut self, node: &Node) -> Option<HostRef> {
+    pub(crate) fn wins_host(&mut self, node: &Item) -> Option<HostRef> {
         if let Some(server) = self.clustered_named(node) {
             return Some(server);
         }
@@ -47,7 +47,7 @@ impl Build<'_> {
     }
 
     /// Several WINS servers.
-    pub(crate) fn wins_hosts(&mut self, node: &Node) -> Vec<HostRef> {
+    pub(crate) fn wins_hosts(&mut self, node: &Item) -> Vec<HostRef> {
         if matches!(node.text(), Some("wins-servers" | "wins servers")) {
             let all: Vec<HostRef> = self.plan.wins_servers().collect();
             if !all.is_empty() {
@@ -69,7 +69,7 @@ impl Build<'_> {
     }
 
     /// WINS services that an administrator starts and stops himself: those of a cluster it starts and stops.
-    pub(crate) fn wins_services(&mut self, node: &Node) -> Vec<HostRef> {
+    pub(crate) fn wins_services(&mut self, node: &Item) -> Vec<HostRef> {
         let servers = self.wins_hosts(node);
         if let Some(&clustered) = servers.iter().find(|&&s| self.plan.wins_cluster(s).is_some()) {
             let name = self.plan.server_name(clustered);
@@ -81,7 +81,7 @@ impl Build<'_> {
     }
 
     /// The clustered server that a value names, unless a host has that name.
-    fn clustered_named(&self, node: &Node) -> Option<HostRef> {
+    fn clustered_named(&self, node: &Item) -> Option<HostRef> {
         let text = node.text().filter(|text| !self.hosts_by_name.contains_key(*text))?;
         self.plan.clustered_server(text)
     }
@@ -220,7 +220,7 @@ impl Build<'_> {
         all
     }
 
-    fn partner(&mut self, own: HostRef, node: &Node) -> Vec<HostRef> {
+    fn partner(&mut self, own: HostRef, node: &Item) -> Vec<HostRef> {
         let pattern = node.text().is_some_and(|t| t.contains(['*', '{']));
         let mut found = Vec::new();
         for host in self.wins_hosts(node) {
@@ -283,7 +283,7 @@ impl Build<'_> {
     }
 
     /// An LMHOSTS file, read and checked.
-    pub(crate) fn lmhosts(&mut self, node: &Node) -> Option<StaticFile> {
+    pub(crate) fn lmhosts(&mut self, node: &Item) -> Option<StaticFile> {
         let path = node.text()?;
         let text = self.read_file(node, "")?;
         match parse_lmhosts(&text) {

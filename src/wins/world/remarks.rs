@@ -3,7 +3,7 @@
 
 use super::plan::{NewPartners, WinsPlan};
 use crate::nbt::world::promised::Given;
-use crate::nbt::{NameKind, Role};
+use crate::nbt::{NameUse, Role};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Span, Table};
 use crate::scenario::{Build, HostRef};
@@ -73,7 +73,7 @@ impl Build<'_> {
         for host in self.plan.host_refs() {
             let names = registers(host).then(|| self.plan.identity(host).ok()).flatten();
             for own in names.iter().flat_map(|identity| identity.startup_names()) {
-                add(own.name, own.kind == NameKind::Group, host);
+                add(own.name, own.kind == NameUse::Group, host);
             }
         }
         for (_, Given(name, group, by)) in self.plan.facts() {

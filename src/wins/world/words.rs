@@ -1,6 +1,6 @@
 //! What a scenario file can say of a WINS server.
 
-use crate::scenario::document::{Node, Value};
+use crate::scenario::document::{Item, Toml};
 use crate::scenario::grammar::Kind::*;
 
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
@@ -26,8 +26,8 @@ words! { StaticType {
 /// With one that is no mask, none of them counts.
 impl Setting for Vec<GroupMask> {
     const WRITTEN: Written = Written::Only(List(&Text));
-    fn read(node: &Node) -> Option<Vec<GroupMask>> {
-        let Value::List(items) = &node.value else { return None };
+    fn read(node: &Item) -> Option<Vec<GroupMask>> {
+        let Toml::List(items) = &node.value else { return None };
         let masks: Option<Vec<GroupMask>> =
             items.iter().map(|item| item.text().and_then(GroupMask::parse)).collect();
         Some(masks.unwrap_or_default())

@@ -47,7 +47,7 @@ pub use global_update::{Numbered, RepairReport, UpdateMessage, UpdateOrder, Upda
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{JoinMessage, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, Decoded, Wire};
-pub use regroup::{Proposal, Regroup, Stage};
+pub use regroup::{Proposal, Regroup, RegroupStage};
 pub use segment::{FRAGMENT_MAX, Segment};
 pub use update::{DbChange, DbData, OwnerChange, Update};
 
@@ -84,7 +84,7 @@ layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => C
 
 /// Who sends a datagram, and for whom.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Header {
+pub struct ClusterHeader {
     /// The node that sends.
     pub from: u8,
     /// The node it is for.
@@ -101,9 +101,9 @@ pub struct Header {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Packet<'a> {
     /// Who sends it, and for whom.
-    pub header: Header,
+    pub header: ClusterHeader,
     /// What it says.
-    pub body: Body<'a>,
+    pub body: ClusterBody<'a>,
 }
 
 /// What a node that wants to join tells of itself.
@@ -119,7 +119,7 @@ pub struct Applicant {
 
 /// What a datagram says.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Body<'a> {
+pub enum ClusterBody<'a> {
     /// The sender is alive.
     Heartbeat {
         /// The last regroup that it has been through.
@@ -173,9 +173,9 @@ pub enum Body<'a> {
     },
 }
 
-layout!(struct Header { from, to, instance, incarnation, to_incarnation });
+layout!(struct ClusterHeader { from, to, instance, incarnation, to_incarnation });
 layout!(struct Applicant { version_highest, version_lowest, account });
-layout!(enum Body<'a> {
+layout!(enum ClusterBody<'a> {
     1 => Heartbeat { epoch, members },
     2 => Regroup(regroup),
     3 => Poison { epoch, members },
@@ -198,7 +198,7 @@ impl<'a> Wire<'a> for Packet<'a> {
         out.extend_from_slice(&[VERSION, self.body.code()]);
         self.header.encode(out);
         self.body.encode_fields(out);
-        if let Body::Heartbeat { .. } = self.body {
+        if let ClusterBody::Heartbeat { .. } = self.body {
             out.extend_from_slice(PADDING);
         }
     }
@@ -212,9 +212,9 @@ impl<'a> Wire<'a> for Packet<'a> {
             return Err(ClusterWireError::Version(version));
         }
         let code = reader.u8()?;
-        let header = Header::read(reader)?;
-        let body = Body::read_fields(code, reader)?;
-        if matches!(body, Body::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
+        let header = ClusterHeader::read(reader)?;
+        let body = ClusterBody::read_fields(code, reader)?;
+        if matches!(body, ClusterBody::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
             return Err(ClusterWireError::Padding);
         }
         Ok(Packet { header, body })

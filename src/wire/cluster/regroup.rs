@@ -20,7 +20,7 @@ use super::layout::*;
 
 /// A stage of the regroup.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Stage {
+pub enum RegroupStage {
     /// Who is there?
     Activate,
     /// Does this partition survive?
@@ -56,7 +56,7 @@ pub struct Regroup {
     /// Number of the regroup: a higher one overrules all lower.
     pub epoch: u64,
     /// Where the sender is.
-    pub stage: Stage,
+    pub stage: RegroupStage,
     /// Members before.
     pub members: u64,
     /// Nodes that announced their leave.
@@ -75,29 +75,29 @@ pub struct Regroup {
     pub rows: Vec<u64>,
 }
 
-impl Stage {
+impl RegroupStage {
     /// The stage with this code.
-    pub fn from_code(code: u8) -> Stage {
+    pub fn from_code(code: u8) -> RegroupStage {
         match code {
-            1 => Stage::Activate,
-            2 => Stage::Closing,
-            3 => Stage::Pruning,
-            4 => Stage::Cleanup1,
-            5 => Stage::Cleanup2,
-            6 => Stage::Stabilized,
-            code => Stage::Unknown(code),
+            1 => RegroupStage::Activate,
+            2 => RegroupStage::Closing,
+            3 => RegroupStage::Pruning,
+            4 => RegroupStage::Cleanup1,
+            5 => RegroupStage::Cleanup2,
+            6 => RegroupStage::Stabilized,
+            code => RegroupStage::Unknown(code),
         }
     }
 
     fn code(self) -> u8 {
         match self {
-            Stage::Activate => 1,
-            Stage::Closing => 2,
-            Stage::Pruning => 3,
-            Stage::Cleanup1 => 4,
-            Stage::Cleanup2 => 5,
-            Stage::Stabilized => 6,
-            Stage::Unknown(code) => code,
+            RegroupStage::Activate => 1,
+            RegroupStage::Closing => 2,
+            RegroupStage::Pruning => 3,
+            RegroupStage::Cleanup1 => 4,
+            RegroupStage::Cleanup2 => 5,
+            RegroupStage::Stabilized => 6,
+            RegroupStage::Unknown(code) => code,
         }
     }
 }
@@ -108,7 +108,7 @@ impl Wire<'_> for Regroup {
     fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
         let mut regroup = Regroup {
             epoch: reader.u64()?,
-            stage: Stage::from_code(reader.u8()?),
+            stage: RegroupStage::from_code(reader.u8()?),
             members: reader.u64()?,
             left: reader.u64()?,
             owners: reader.u64()?,

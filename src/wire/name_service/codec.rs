@@ -3,7 +3,7 @@
 //! The layout is RFC 1002 4.2.1: header of 12 bytes, question, answer, authority, additional. Counts say
 //! which of the four are there; a count above one is refused.
 
-use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, Record};
+use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
 use crate::base::{ByteReader, Misread};
 use crate::wire::name::{NetbiosName, ScopeId, first_level};
 
@@ -164,10 +164,10 @@ impl<'a> ByteReader<'a, DecodeError> {
 
     /// A record's name is given in full, or as the pointer to a first name that stands before it.
     #[inline(always)]
-    fn record(&mut self) -> Result<Record<'a>, DecodeError> {
+    fn record(&mut self) -> Result<ResourceRecord<'a>, DecodeError> {
         let points = self.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && self.at() > HEADER_LEN;
         let name = if points { self.take(2).map(|_| None)? } else { Some(self.name()?) };
         let (rr_type, class, ttl, length) = (self.u16()?, self.u16()?, self.u32()?, self.u16()?);
-        Ok(Record { name, rr_type, class, ttl, rdata: self.take(usize::from(length))? })
+        Ok(ResourceRecord { name, rr_type, class, ttl, rdata: self.take(usize::from(length))? })
     }
 }

@@ -1,7 +1,8 @@
 //! Replication messages to values and back.
 
 use super::{
-    Body, Message, Notification, OwnerRecord, ReplicaRecord, ReplicationError, Start, StopReason,
+    Message, Notification, OwnerRecord, ReplicaRecord, ReplicationBody, ReplicationError, Start,
+    StopReason,
 };
 use crate::base::{ByteReader, Misread};
 
@@ -39,11 +40,11 @@ impl Message {
         }
         let (reserved, handle, message_type) = (reader.u32()?, reader.u32()?, reader.u32()?);
         let body = match message_type {
-            START_REQUEST => Body::StartRequest(reader.start()?),
-            START_RESPONSE => Body::StartResponse(reader.start()?),
-            STOP => Body::Stop(StopReason::from_code(reader.u32()?)),
+            START_REQUEST => ReplicationBody::StartRequest(reader.start()?),
+            START_RESPONSE => ReplicationBody::StartResponse(reader.start()?),
+            STOP => ReplicationBody::Stop(StopReason::from_code(reader.u32()?)),
             REPLICATION => reader.replication()?,
-            _ => Body::UnknownType { message_type, bytes: reader.rest().to_vec() },
+            _ => ReplicationBody::UnknownType { message_type, bytes: reader.rest().to_vec() },
         };
         Ok(Message { reserved, handle, body, padding: reader.rest().to_vec() })
     }
@@ -65,53 +66,53 @@ impl Message {
     }
 }
 
-impl Body {
+impl ReplicationBody {
     /// The header's message type.
     fn message_type(&self) -> u32 {
         match self {
-            Body::StartRequest(_) => START_REQUEST,
-            Body::StartResponse(_) => START_RESPONSE,
-            Body::Stop(_) => STOP,
-            Body::UnknownType { message_type, .. } => *message_type,
+            ReplicationBody::StartRequest(_) => START_REQUEST,
+            ReplicationBody::StartResponse(_) => START_RESPONSE,
+            ReplicationBody::Stop(_) => STOP,
+            ReplicationBody::UnknownType { message_type, .. } => *message_type,
             _ => REPLICATION,
         }
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            Body::StartRequest(start) | Body::StartResponse(start) => {
+            ReplicationBody::StartRequest(start) | ReplicationBody::StartResponse(start) => {
                 push_u32(start.sender_handle, out);
                 out.extend_from_slice(&start.major.to_be_bytes());
                 out.extend_from_slice(&start.minor.to_be_bytes());
             }
-            Body::Stop(reason) => push_u32(reason.code(), out),
-            Body::MapRequest => push_u32(MAP_REQUEST, out),
-            Body::MapResponse { owners, reserved } => {
+            ReplicationBody::Stop(reason) => push_u32(reason.code(), out),
+            ReplicationBody::MapRequest => push_u32(MAP_REQUEST, out),
+            ReplicationBody::MapResponse { owners, reserved } => {
                 push_u32(MAP_RESPONSE, out);
                 push_owners(owners, out);
                 push_u32(*reserved, out);
             }
-            Body::RecordsRequest(wanted) => {
+            ReplicationBody::RecordsRequest(wanted) => {
                 push_u32(RECORDS_REQUEST, out);
                 push_owner(wanted, out);
             }
-            Body::RecordsResponse(records) => {
+            ReplicationBody::RecordsResponse(records) => {
                 push_u32(RECORDS_RESPONSE, out);
                 push_u32(records.len() as u32, out);
                 for record in records {
                     record.encode(out);
                 }
             }
-            Body::Notification(notification) => {
+            ReplicationBody::Notification(notification) => {
                 push_u32(notification.opcode(), out);
                 push_owners(&notification.owners, out);
                 out.extend_from_slice(&notification.initiator.octets());
             }
-            Body::UnknownOpcode { opcode, bytes } => {
+            ReplicationBody::UnknownOpcode { opcode, bytes } => {
                 push_u32(*opcode, out);
                 out.extend_from_slice(bytes);
             }
-            Body::UnknownType { bytes, .. } => out.extend_from_slice(bytes),
+            ReplicationBody::UnknownType { bytes, .. } => out.extend_from_slice(bytes),
         }
     }
 }
@@ -161,26 +162,28 @@ impl ReplicationReader<'_> {
         Ok(Start { sender_handle: self.u32()?, major: self.u16()?, minor: self.u16()? })
     }
 
-    fn replication(&mut self) -> Result<Body, ReplicationError> {
+    fn replication(&mut self) -> Result<ReplicationBody, ReplicationError> {
         let opcode = self.u32()?;
         let owners = |reader: &mut Self| reader.list(OwnerRecord::LEN, Self::owner);
         Ok(match opcode {
-            MAP_REQUEST => Body::MapRequest,
-            MAP_RESPONSE => Body::MapResponse { owners: owners(self)?, reserved: self.u32()? },
-            RECORDS_REQUEST => Body::RecordsRequest(self.owner()?),
-            RECORDS_RESPONSE => {
-                Body::RecordsResponse(self.list(ReplicaRecord::LEN_MIN, ReplicaRecord::decode)?)
+            MAP_REQUEST => ReplicationBody::MapRequest,
+            MAP_RESPONSE => {
+                ReplicationBody::MapResponse { owners: owners(self)?, reserved: self.u32()? }
             }
+            RECORDS_REQUEST => ReplicationBody::RecordsRequest(self.owner()?),
+            RECORDS_RESPONSE => ReplicationBody::RecordsResponse(
+                self.list(ReplicaRecord::LEN_MIN, ReplicaRecord::decode)?,
+            ),
             NOTIFICATION
             | NOTIFICATION_PROPAGATE
             | NOTIFICATION_PERSISTENT
-            | NOTIFICATION_PERSISTENT_PROPAGATE => Body::Notification(Notification {
+            | NOTIFICATION_PERSISTENT_PROPAGATE => ReplicationBody::Notification(Notification {
                 propagate: opcode & 1 != 0,
                 persistent: opcode >= NOTIFICATION_PERSISTENT,
                 owners: owners(self)?,
                 initiator: self.ipv4()?,
             }),
-            _ => Body::UnknownOpcode { opcode, bytes: self.rest().to_vec() },
+            _ => ReplicationBody::UnknownOpcode { opcode, bytes: self.rest().to_vec() },
         })
     }
 

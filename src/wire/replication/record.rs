@@ -54,14 +54,14 @@ pub enum ReplicaAddresses {
     /// 1: normal group; the address means nothing.
     NormalGroup(Ipv4Addr),
     /// 2: special group: up to 25 members. At most 255 are written.
-    SpecialGroup(Vec<Member>),
+    SpecialGroup(Vec<ReplicaMember>),
     /// 3: one holder with up to 25 addresses. At most 255 are written.
-    Multihomed(Vec<Member>),
+    Multihomed(Vec<ReplicaMember>),
 }
 
 /// A member of a special group, or an address of a multihomed host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Member {
+pub struct ReplicaMember {
     /// The WINS server that took the registration.
     pub owner: Ipv4Addr,
     /// The member's address.
@@ -231,8 +231,8 @@ fn decode_addresses(
     let [count] = reader.array()?;
     let after_count = reader.array()?;
     let members = (0..count)
-        .map(|_| Ok(Member { owner: reader.ipv4()?, address: reader.ipv4()? }))
-        .collect::<Result<Vec<Member>, ReplicationError>>()?;
+        .map(|_| Ok(ReplicaMember { owner: reader.ipv4()?, address: reader.ipv4()? }))
+        .collect::<Result<Vec<ReplicaMember>, ReplicationError>>()?;
     let addresses = match kind {
         2 => ReplicaAddresses::SpecialGroup(members),
         _ => ReplicaAddresses::Multihomed(members),

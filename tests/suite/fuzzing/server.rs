@@ -15,15 +15,15 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
 use winstorm::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
 use winstorm::wins::{
-    Loaded, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState, StaticMapping,
-    StaticType, StoreOp, StreamId, VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile,
-    WinsServer, WinsVersion,
+    LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState,
+    StaticMapping, StaticType, StoreOp, StreamId, VersionId, WinsConfig, WinsInput, WinsOutput,
+    WinsProfile, WinsServer, WinsVersion,
 };
 use winstorm::wire::name_service::compose::{self, Claim, Responder};
 use winstorm::wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Rcode};
 use winstorm::wire::replication::{
-    Body, FrameReader, Member, Message, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
-    Start, VERSION_MINOR_W2K,
+    FrameReader, Message, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
+    ReplicaState, ReplicationBody, Start, VERSION_MINOR_W2K,
 };
 use winstorm::wire::{NetbiosName, ScopeId, Suffix};
 
@@ -305,7 +305,7 @@ impl Rig {
         for record in &records {
             *self.told.entry((record.name, record.state)).or_default() += 1;
         }
-        self.server.load(Loaded {
+        self.server.load(LoadedStore {
             records,
             maxima: self.maxima.iter().map(|(&owner, &version)| (owner, version)).collect(),
             reserve: self.reserve,
@@ -536,11 +536,13 @@ impl Rig {
         let body = line.last.as_ref().map(|message| &message.body);
         let message = match (byte(0) % 8, body) {
             (0..5, None) => Message::start_request(7, VERSION_MINOR_W2K),
-            (0..5, Some(Body::StartRequest(Start { sender_handle, .. }))) => {
+            (0..5, Some(ReplicationBody::StartRequest(Start { sender_handle, .. }))) => {
                 Message::start_response(*sender_handle, 7, VERSION_MINOR_W2K)
             }
-            (0..5, Some(Body::MapRequest)) => Message::map_response(line.handle, owners(payload)),
-            (0..5, Some(Body::RecordsRequest(wanted))) => {
+            (0..5, Some(ReplicationBody::MapRequest)) => {
+                Message::map_response(line.handle, owners(payload))
+            }
+            (0..5, Some(ReplicationBody::RecordsRequest(wanted))) => {
                 let base = wanted.version_min.saturating_sub(u64::from(byte(1) % 2));
                 Message::records_response(line.handle, replicas(base, payload))
             }
@@ -579,7 +581,9 @@ impl Line {
         while let Some(frame) = self.frames.next_frame().expect("the server's frames are good") {
             let message = Message::decode(frame).expect("the server's messages can be read");
             features.shape(55, &message.body);
-            if let Body::StartRequest(start) | Body::StartResponse(start) = &message.body {
+            if let ReplicationBody::StartRequest(start) | ReplicationBody::StartResponse(start) =
+                &message.body
+            {
                 self.handle = start.sender_handle;
             }
             self.last = Some(message);
@@ -638,7 +642,7 @@ fn replicas(base: u64, payload: &[u8]) -> Vec<ReplicaRecord> {
     for &[which, kind, more] in quads.iter().take(120) {
         let (name, scope) = name(which);
         let address = Ipv4Addr::new(10, 1, 0, more % 8);
-        let member = |n: u8| Member {
+        let member = |n: u8| ReplicaMember {
             owner: Ipv4Addr::new(10, 0, 0, 1 + n % 4),
             address: Ipv4Addr::new(10, 1, 0, n),
         };

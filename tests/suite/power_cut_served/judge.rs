@@ -29,7 +29,7 @@ pub(super) fn judge_left(setup: Setup, disk: &Disk, left: Option<Left>) -> Resul
     restarted(setup, disk, store, left)
 }
 
-fn nothing_promised_is_missing(left: &Left, loaded: &Loaded) -> Result<(), String> {
+fn nothing_promised_is_missing(left: &Left, loaded: &LoadedStore) -> Result<(), String> {
     let held: BTreeMap<_, _> = loaded.records.iter().map(|record| (record.name, record)).collect();
     for (name, history) in &left.histories {
         let found = held.get(name).map(|&record| record.clone());

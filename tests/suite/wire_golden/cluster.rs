@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use winstorm::base::SimTime;
 use winstorm::wire::cluster::*;
 
-const HEADER: Header = Header {
+const HEADER: ClusterHeader = ClusterHeader {
     from: 2,
     to: 3,
     instance: 0x0403_0201,
@@ -66,7 +66,7 @@ fn datagrams() -> Vec<Sample> {
     let applicant = Applicant { version_highest: 3, version_lowest: 2, account: 0x0100 };
     let regroup = Regroup {
         epoch: 9,
-        stage: Stage::Pruning,
+        stage: RegroupStage::Pruning,
         members: 7,
         left: 0,
         owners: 2,
@@ -79,24 +79,24 @@ fn datagrams() -> Vec<Sample> {
     let segment = Segment { sequence: 4, ack: 3, also: 2, kind: 1, flags: 1, bytes: b"abc" };
     assert!(segment.is_last());
     let samples = samples! { Packet:
-        packet(Body::Heartbeat { epoch: 5, members: 7 })
+        packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })
             => of(1, "0500000000000000 0700000000000000") + &"00".repeat(62),
-        packet(Body::Regroup(regroup)) => of(2, "0900000000000000 03
+        packet(ClusterBody::Regroup(regroup)) => of(2, "0900000000000000 03
             0700000000000000 0000000000000000 0200000000000000 0300000000000000 0200000000000000
             01 02 04 0300000000000000                           # the proposal
             0500000000000000 0100000000000000 0600000000000000  # the rows of nodes 1 and 3"),
-        packet(Body::Poison { epoch: 5, members: 7 }) => of(3, "0500000000000000 0700000000000000"),
-        packet(Body::Leave { epoch: 5 }) => of(4, "0500000000000000"),
-        packet(Body::Probe(applicant)) => of(5, "03000000 02000000 00010000"),
-        packet(Body::Offer { state: OFFER_READY, members: 6 }) => of(6, "01 0600000000000000"),
-        packet(Body::Join(applicant)) => of(7, "03000000 02000000 00010000"),
-        packet(Body::Refusal { error: ClusterError(5083) }) => of(8, "db130000"),
-        packet(Body::Segment(segment))
+        packet(ClusterBody::Poison { epoch: 5, members: 7 }) => of(3, "0500000000000000 0700000000000000"),
+        packet(ClusterBody::Leave { epoch: 5 }) => of(4, "0500000000000000"),
+        packet(ClusterBody::Probe(applicant)) => of(5, "03000000 02000000 00010000"),
+        packet(ClusterBody::Offer { state: OFFER_READY, members: 6 }) => of(6, "01 0600000000000000"),
+        packet(ClusterBody::Join(applicant)) => of(7, "03000000 02000000 00010000"),
+        packet(ClusterBody::Refusal { error: ClusterError(5083) }) => of(8, "db130000"),
+        packet(ClusterBody::Segment(segment))
             => of(9, "0400000000000000 0300000000000000 0200000000000000 01 01 0300 616263"),
-        packet(Body::ShutsDown { epoch: 5 }) => of(10, "0500000000000000"),
-        packet(Body::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
+        packet(ClusterBody::ShutsDown { epoch: 5 }) => of(10, "0500000000000000"),
+        packet(ClusterBody::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
     };
-    has_every_kind("Body", Body::CODES, &samples, 5);
+    has_every_kind("Body", ClusterBody::CODES, &samples, 5);
     let kinds = samples! { every RpcKind:
         RpcKind::GlobalUpdate => "01",
         RpcKind::Failover => "02",

@@ -8,8 +8,8 @@ use winstorm::wire::name_service::{
     Flags, NameFlags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Rcode,
 };
 use winstorm::wire::replication::{
-    Member, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
-    StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
+    ReplicaState, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
 use winstorm::wire::{NetbiosName, ScopeId, Suffix};
 
@@ -204,7 +204,7 @@ pub fn replication() -> Vec<(&'static str, Message)> {
 /// One record of every type, and every quirk of the layout.
 pub fn records() -> Vec<ReplicaRecord> {
     let ip = |text: &str| text.parse::<Ipv4Addr>().expect("a good address");
-    let member = |owner, address| Member { owner: ip(owner), address: ip(address) };
+    let member = |owner, address| ReplicaMember { owner: ip(owner), address: ip(address) };
     let record = |text: &str, version, addresses| {
         ReplicaRecord::new(name(text), ScopeId::none(), version, addresses)
     };

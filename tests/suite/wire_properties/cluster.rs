@@ -7,9 +7,9 @@ use proptest::sample::{Index, select};
 use winstorm::base::SimTime;
 use winstorm::wire::cluster::*;
 
-fn header() -> impl Strategy<Value = Header> {
+fn header() -> impl Strategy<Value = ClusterHeader> {
     (any::<u8>(), any::<u8>(), any::<u32>(), any::<u64>(), any::<u64>()).prop_map(
-        |(from, to, instance, incarnation, to_incarnation)| Header {
+        |(from, to, instance, incarnation, to_incarnation)| ClusterHeader {
             from,
             to,
             instance,
@@ -20,7 +20,7 @@ fn header() -> impl Strategy<Value = Header> {
 }
 
 fn regroup() -> impl Strategy<Value = Regroup> {
-    let stage = any::<u8>().prop_map(Stage::from_code);
+    let stage = any::<u8>().prop_map(RegroupStage::from_code);
     let proposal = (any::<[u8; 3]>(), any::<u64>())
         .prop_map(|([by, arbiter, owner], set)| Proposal { by, arbiter, owner, set });
     let sets = any::<[u64; 6]>();
@@ -33,25 +33,25 @@ fn regroup() -> impl Strategy<Value = Regroup> {
 }
 
 /// A body of any type, with its bytes kept outside.
-fn with_body(choice: u8, words: [u64; 3], regroup: Regroup, bytes: &[u8]) -> Body<'_> {
+fn with_body(choice: u8, words: [u64; 3], regroup: Regroup, bytes: &[u8]) -> ClusterBody<'_> {
     let [a, b, c] = words;
     let applicant =
         Applicant { version_highest: a as u32, version_lowest: b as u32, account: c as u32 };
     match choice % 11 {
-        0 => Body::Heartbeat { epoch: a, members: b },
-        1 => Body::Regroup(regroup),
-        2 => Body::Poison { epoch: a, members: b },
-        3 => Body::Leave { epoch: a },
-        4 => Body::Probe(applicant),
-        5 => Body::Offer { state: a as u8, members: b },
-        6 => Body::Join(applicant),
-        7 => Body::Refusal { error: ClusterError(a as u32) },
+        0 => ClusterBody::Heartbeat { epoch: a, members: b },
+        1 => ClusterBody::Regroup(regroup),
+        2 => ClusterBody::Poison { epoch: a, members: b },
+        3 => ClusterBody::Leave { epoch: a },
+        4 => ClusterBody::Probe(applicant),
+        5 => ClusterBody::Offer { state: a as u8, members: b },
+        6 => ClusterBody::Join(applicant),
+        7 => ClusterBody::Refusal { error: ClusterError(a as u32) },
         8 => {
             let (kind, flags) = (a as u8, b as u8);
-            Body::Segment(Segment { sequence: a, ack: b, also: c, kind, flags, bytes })
+            ClusterBody::Segment(Segment { sequence: a, ack: b, also: c, kind, flags, bytes })
         }
-        9 => Body::ShutsDown { epoch: a },
-        _ => Body::Unknown { code: 11 + choice % 200, bytes },
+        9 => ClusterBody::ShutsDown { epoch: a },
+        _ => ClusterBody::Unknown { code: 11 + choice % 200, bytes },
     }
 }
 

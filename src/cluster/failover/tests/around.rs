@@ -3,11 +3,11 @@
 
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::failover::Failover;
-use crate::cluster::step::{Asker, Notice, Step};
+use crate::cluster::step::{Asker, Notice, Turn};
 use crate::cluster::tests::lab::{Around, Lab};
 use crate::cluster::{
     ClusterConfig, ClusterError, ClusterOutput, Control, Database, DiskId, GroupId, NodeId,
-    NodeSet, Observation, ResourceCall, ResourceEvent, ResourceId, ResourceState, Update,
+    NodeSet, ResourceCall, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -454,7 +454,7 @@ impl FailoverLab {
     }
 
     /// Lets a node's failover manager act, and plays what it asks for.
-    pub fn act(&mut self, id: NodeId, act: impl FnOnce(&mut Failover, &Database, &mut Step<'_>)) {
+    pub fn act(&mut self, id: NodeId, act: impl FnOnce(&mut Failover, &Database, &mut Turn<'_>)) {
         let (out, notices) = self.turn(id, |around, step| {
             let node = around.nodes.get_mut(&id).unwrap();
             act(&mut node.failover, &node.database, step);
@@ -474,12 +474,12 @@ impl FailoverLab {
             ClusterOutput::Answer { request, result } => {
                 assert!(self.answers.insert(request, result).is_none(), "answered twice");
             }
-            ClusterOutput::Observe(Observation::GroupTaken(group)) => {
+            ClusterOutput::Observe(Sighting::GroupTaken(group)) => {
                 let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
                 assert!(!owns.contains(&group), "{group:?} taken twice by {id:?}");
                 owns.push(group);
             }
-            ClusterOutput::Observe(Observation::GroupGiven(group)) => {
+            ClusterOutput::Observe(Sighting::GroupGiven(group)) => {
                 let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
                 assert!(owns.contains(&group), "{group:?} given by {id:?} that has it not");
                 owns.retain(|&owned| owned != group);

@@ -4,7 +4,7 @@
 
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::cluster::membership::Membership;
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::tests::lab::{Around, Lab, address, cluster};
 pub use crate::cluster::tests::lab::{millis, secs};
 use crate::cluster::*;
@@ -303,7 +303,7 @@ impl MembershipLab {
     }
 
     /// Lets a node act, and carries out what it asks for.
-    pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Step<'_>)) {
+    pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Turn<'_>)) {
         let its = Arc::clone(self.others.get(&me).unwrap_or(&self.config));
         let common = std::mem::replace(&mut self.config, its);
         let (out, notices) = self
@@ -322,7 +322,7 @@ impl MembershipLab {
                     let to = NodeId(to.octets()[3]);
                     self.transmit(*network, me, to, out.bytes(*bytes));
                 }
-                ClusterOutput::Observe(Observation::RegroupBegan) => self.regroups += 1,
+                ClusterOutput::Observe(Sighting::RegroupBegan) => self.regroups += 1,
                 _ => {}
             }
         }

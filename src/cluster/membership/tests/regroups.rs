@@ -1,6 +1,6 @@
 //! The regroup in single cases: pruning, a second failure, pauses, leaves, majorities, detection times.
 
-use super::super::regroup::{Verdict, majority_of_previous};
+use super::super::regroup::{SurvivalVerdict, majority_of_previous};
 use super::around::*;
 use crate::cluster::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
 
@@ -157,12 +157,12 @@ fn a_majority_node_set_lives_with_more_than_half() {
 #[test]
 fn the_rules_of_the_research_system() {
     let rule = |previous: &[u8], now: &[u8]| majority_of_previous(set(previous), set(now));
-    assert_eq!(rule(&[1, 2], &[1, 2]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2], &[1]), Verdict::Arbitrates);
-    assert_eq!(rule(&[1, 2, 3], &[2, 3]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2, 3], &[2]), Verdict::Halts);
-    assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), Verdict::Survives);
-    assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), Verdict::Halts);
+    assert_eq!(rule(&[1, 2], &[1, 2]), SurvivalVerdict::Survives);
+    assert_eq!(rule(&[1, 2], &[1]), SurvivalVerdict::Arbitrates);
+    assert_eq!(rule(&[1, 2, 3], &[2, 3]), SurvivalVerdict::Survives);
+    assert_eq!(rule(&[1, 2, 3], &[2]), SurvivalVerdict::Halts);
+    assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), SurvivalVerdict::Survives);
+    assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), SurvivalVerdict::Halts);
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), 1)
         .setup(|config| config.profile.survival = Survival::PreviousMajority)
         .assembled();

@@ -6,7 +6,7 @@
 use super::super::Quorum;
 use crate::base::{SimDuration, SimTime, Stream};
 use crate::cluster::disks::DiskDriver;
-use crate::cluster::step::{Notice, Step};
+use crate::cluster::step::{Notice, Turn};
 use crate::cluster::tests::devices::Storage;
 pub use crate::cluster::tests::devices::Tear;
 use crate::cluster::tests::lab::{Around, Lab, cluster, disk, millis};
@@ -177,7 +177,7 @@ impl QuorumLab {
     }
 
     /// Lets a node act.
-    pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut Step<'_>)) {
+    pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut Turn<'_>)) {
         if !self.nodes[node].up {
             return;
         }
@@ -288,7 +288,7 @@ impl QuorumLab {
 }
 
 impl Node {
-    fn hear(&mut self, notice: Notice, step: &mut Step<'_>) {
+    fn hear(&mut self, notice: Notice, step: &mut Turn<'_>) {
         match notice {
             Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
                 self.disks.take(disk, skip_chkdsk, conditional_mount, step);

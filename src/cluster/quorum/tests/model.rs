@@ -3,7 +3,7 @@
 
 use super::power::{Cluster, SWITCHES};
 use crate::base::{SimDuration, Streams, seeds};
-use crate::cluster::quorum::log::{self, Checkpoint, Entry, Record};
+use crate::cluster::quorum::log::{self, DatedRecord, LogCheckpoint, LogRecord};
 use crate::cluster::quorum::tests::around::Tear;
 use crate::cluster::step::Notice;
 use crate::cluster::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
@@ -92,19 +92,19 @@ fn a_full_log_that_drops_changes_is_found() {
     assert!((0..50).any(|seed| history(seed, &profile).is_err()));
 }
 
-fn entry() -> impl Strategy<Value = Entry> {
+fn entry() -> impl Strategy<Value = DatedRecord> {
     let checkpoint = (any::<u32>(), any::<bool>(), any::<Option<u32>>());
     let record = prop_oneof![
         (any::<u64>(), proptest::collection::vec(any::<u8>(), 0..40))
-            .prop_map(|(number, body)| Record::Change { number, body }),
+            .prop_map(|(number, body)| LogRecord::Change { number, body }),
         checkpoint.prop_map(|(number, logging, checksum)| {
-            Record::Checkpoint(Checkpoint { number, logging, checksum })
+            LogRecord::Checkpoint(LogCheckpoint { number, logging, checksum })
         }),
-        Just(Record::Off),
-        any::<u8>().prop_map(|node| Record::Owner(NodeId(node))),
-        Just(Record::New),
+        Just(LogRecord::Off),
+        any::<u8>().prop_map(|node| LogRecord::Owner(NodeId(node))),
+        Just(LogRecord::New),
     ];
-    (any::<u64>(), any::<u64>(), record).prop_map(|(epoch, sequence, record)| Entry {
+    (any::<u64>(), any::<u64>(), record).prop_map(|(epoch, sequence, record)| DatedRecord {
         epoch,
         sequence,
         record,
@@ -168,9 +168,9 @@ proptest! {
         let profile = ClusterProfile::nt40(service_pack);
         let mut cluster = Cluster::new(2, profile, Streams::new(1).stream("bytes"));
         let mut written = log::header();
-        let named = Checkpoint { number: 7, logging: true, checksum: None };
-        log::put(1, 3, &Record::Checkpoint(named), &mut written);
-        let change = Record::Change { number: 1, body };
+        let named = LogCheckpoint { number: 7, logging: true, checksum: None };
+        log::put(1, 3, &LogRecord::Checkpoint(named), &mut written);
+        let change = LogRecord::Change { number: 1, body };
         log::put(1, 4, &change, &mut written);
         written.extend_from_slice(&log);
         cluster.lab.storage.files.insert(r"mscs\quolog.log".into(), written);

@@ -7,7 +7,7 @@ use crate::cluster::{
 };
 use crate::scenario::Build;
 use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::document::{Node, Span};
+use crate::scenario::document::{Item, Span};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Build<'_> {
@@ -45,7 +45,7 @@ impl Build<'_> {
         }
     }
 
-    fn quorum_disk(&mut self, draft: &Draft<'_>, name: &str, node: &Node) -> Option<ResourceId> {
+    fn quorum_disk(&mut self, draft: &Draft<'_>, name: &str, node: &Item) -> Option<ResourceId> {
         let config = &draft.plan.config;
         let disk = draft.disk(name);
         let found = draft.numbered().find(|(_, r)| {

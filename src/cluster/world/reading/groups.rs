@@ -4,7 +4,7 @@ use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::cluster::{Failback, GroupConfig, GroupId, ResourceId};
 use crate::measure::definition::slug;
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::{Entry, Node};
+use crate::scenario::document::{Entry, Item};
 use crate::scenario::{Build, values};
 use std::collections::BTreeMap;
 
@@ -97,7 +97,7 @@ impl Build<'_> {
     }
 
     /// `never`, `immediate`, or two full hours.
-    fn failback(&mut self, node: &Node) -> Failback {
+    fn failback(&mut self, node: &Item) -> Failback {
         let text = node.text().unwrap_or_default().trim();
         let hour = |text: &str| {
             let at = values::time_of_day(text).ok()?;

@@ -21,7 +21,7 @@ use crate::cluster::{
     NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, StartSwitches,
 };
 use crate::scenario::diagnose::{Basis, Mistake};
-use crate::scenario::document::{Entry, Node, Span, Table, text_node};
+use crate::scenario::document::{Entry, Item, Span, Table, text_node};
 use crate::scenario::language::DISK_PARAMETERS;
 use crate::scenario::{Build, DurationRange, HostRef, in_capitals, values};
 use crate::sim::disk::DiskParams;
@@ -211,7 +211,7 @@ impl Build<'_> {
     }
 
     /// Every two nodes must hear each other on some network, or no second node ever joins (event 1079).
-    fn check_networks(&mut self, draft: &Draft<'_>, node: &Node) {
+    fn check_networks(&mut self, draft: &Draft<'_>, node: &Item) {
         let config = &draft.plan.config;
         if draft.plan.hosts.len() < 2 {
             return;
@@ -240,7 +240,7 @@ impl Build<'_> {
     }
 
     fn shared_disks(&mut self, draft: &mut Draft<'_>) {
-        let Some(table) = draft.table.get("disk").and_then(Node::table) else { return };
+        let Some(table) = draft.table.get("disk").and_then(Item::table) else { return };
         for (place, entry) in table.entries.iter().enumerate() {
             let Some(disk) = entry.node.table() else { continue };
             let letter = self.letter(draft, disk, &entry.key);
@@ -294,7 +294,7 @@ impl Build<'_> {
     }
 
     /// The signature of a disk.
-    pub(crate) fn signature_in(&mut self, node: &Node) -> Option<u32> {
+    pub(crate) fn signature_in(&mut self, node: &Item) -> Option<u32> {
         let text = node.text()?;
         let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
         if !digits {
@@ -319,7 +319,7 @@ impl Build<'_> {
     }
 
     /// The nodes of a cluster that a value names, in the order they are written in.
-    fn node_list(&mut self, cluster: &ClusterPlan, node: &Node) -> Vec<NodeId> {
+    fn node_list(&mut self, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
         let mut found = Vec::new();
         for item in node.items() {
             let Some(text) = item.text() else { continue };

@@ -8,7 +8,7 @@ use crate::cluster::world::now::{is_owned, owner_now};
 use crate::cluster::world::plan::{ClusterPlan, ClusterRef};
 use crate::cluster::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Node, Span, text_node};
+use crate::scenario::document::{Item, Span, text_node};
 use crate::scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
 use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;
@@ -25,7 +25,7 @@ type InCluster<T> = Option<(ClusterRef, T)>;
 
 impl Build<'_> {
     /// The cluster a value names; `true`, or nothing, stands for the only one.
-    pub(crate) fn cluster_named(&mut self, node: Option<&Node>, span: Span) -> Option<ClusterRef> {
+    pub(crate) fn cluster_named(&mut self, node: Option<&Item>, span: Span) -> Option<ClusterRef> {
         let names = Vec::from_iter(self.plan.clusters().iter().map(|own| own.name.clone()));
         if let Some(node) = node.filter(|node| node.text().is_some()) {
             let none = "the scenario has none: write [cluster.NAME]";
@@ -42,7 +42,7 @@ impl Build<'_> {
     }
 
     /// The one thing of a sort that a text names, in any cluster.
-    fn thing<T>(&mut self, what: &str, node: &Node, list: Listing<T>) -> InCluster<T> {
+    fn thing<T>(&mut self, what: &str, node: &Item, list: Listing<T>) -> InCluster<T> {
         let (text, span) = (node.text()?.trim(), node.span);
         let mut found = Vec::new();
         let mut known = Vec::new();
@@ -76,7 +76,7 @@ impl Build<'_> {
         None
     }
 
-    pub(crate) fn group_named(&mut self, node: &Node) -> InCluster<GroupId> {
+    pub(crate) fn group_named(&mut self, node: &Item) -> InCluster<GroupId> {
         self.thing("group", node, |cluster| {
             let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
             groups
@@ -85,7 +85,7 @@ impl Build<'_> {
         })
     }
 
-    pub(crate) fn resource_named(&mut self, node: &Node) -> InCluster<ResourceId> {
+    pub(crate) fn resource_named(&mut self, node: &Item) -> InCluster<ResourceId> {
         self.thing("resource", node, |cluster| {
             let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
             let names = resources.map(|(id, r)| {
@@ -97,14 +97,14 @@ impl Build<'_> {
         })
     }
 
-    pub(crate) fn disk_named(&mut self, node: &Node) -> InCluster<DiskId> {
+    pub(crate) fn disk_named(&mut self, node: &Item) -> InCluster<DiskId> {
         self.thing("disk", node, |cluster| {
             let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
             disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
         })
     }
 
-    pub(crate) fn network_named(&mut self, node: &Node) -> InCluster<NetworkId> {
+    pub(crate) fn network_named(&mut self, node: &Item) -> InCluster<NetworkId> {
         self.thing("network", node, |cluster| {
             let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
             networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
@@ -115,8 +115,8 @@ impl Build<'_> {
     pub(crate) fn all_named<T>(
         &mut self,
         what: &str,
-        list: &Node,
-        one: fn(&mut Self, &Node) -> InCluster<T>,
+        list: &Item,
+        one: fn(&mut Self, &Item) -> InCluster<T>,
     ) -> InCluster<Vec<T>> {
         let mut found = None;
         for item in list.items() {
@@ -135,7 +135,7 @@ impl Build<'_> {
     }
 
     /// A host that is a node of some cluster.
-    pub(crate) fn node_named(&mut self, node: &Node) -> InCluster<NodeId> {
+    pub(crate) fn node_named(&mut self, node: &Item) -> InCluster<NodeId> {
         let host = self.host(node)?;
         self.node_anywhere(host, node.span)
     }
@@ -153,7 +153,7 @@ impl Build<'_> {
     }
 
     /// Nodes of one cluster, by names or in words.
-    pub(crate) fn node_target(&mut self, node: &Node) -> InCluster<HostTarget> {
+    pub(crate) fn node_target(&mut self, node: &Item) -> InCluster<HostTarget> {
         let target = self.target(node)?;
         let cluster = self.one_cluster(&target, node.span)?;
         Some((cluster, target))
@@ -174,7 +174,7 @@ impl Build<'_> {
     }
 
     /// A node of this cluster.
-    pub(crate) fn member(&mut self, cluster: ClusterRef, node: &Node) -> Option<NodeId> {
+    pub(crate) fn member(&mut self, cluster: ClusterRef, node: &Item) -> Option<NodeId> {
         let host = self.host(node)?;
         let plan = self.plan.cluster(cluster).clone();
         self.node_of(&plan, host, node.span)

@@ -11,7 +11,7 @@ use crate::cluster::{
 use crate::registry::KeyPath;
 use crate::registry::services::{dhcp, wins};
 use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::{Node, Span, Table};
+use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::{Build, HostProfile, in_capitals, values};
 use crate::wins::world::plan::{WinsPlan, fresh_wins};
 
@@ -204,7 +204,7 @@ impl Build<'_> {
         let all = (0..networks.len() as u8).map(NetworkId);
         let fits = all.into_iter().find(|n| subnet(*n).contains(address));
         let said = table.get("network");
-        let network = match said.and_then(Node::text) {
+        let network = match said.and_then(Item::text) {
             Some(name) => networks.iter().position(|n| n.name == name).map(|i| NetworkId(i as u8)),
             None => fits,
         };

@@ -3,23 +3,23 @@
 //! Who has the address and answers is a conflict (error 5057). Each address with NetBIOS gets a NetBT of its
 //! own, as on Windows.
 
-use super::{AddressCode, Code, Failure, Phase};
+use super::{AddressCode, Code, DllPhase, ResourceFailure};
 use crate::cluster::world::service::ClusterHost;
 use crate::cluster::{FailureCause, NetworkId, ResourceId, ResourceKind};
 use crate::net::InterfaceId;
-use crate::sim::{Desk, Notice};
+use crate::sim::{Desk, HostNotice};
 
 /// ERROR_CLUSTER_IPADDR_IN_USE.
-const ADDRESS_IN_USE: Failure = Failure::number(5057);
+const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
 /// ERROR_CLUSTER_INVALID_NETWORK, event 1048: the node has no adapter with the address that it was set up
 /// with on the network of the resource.
-const NO_NETWORK: Failure = Failure::with(5054, FailureCause::AdapterParameter);
+const NO_NETWORK: ResourceFailure = ResourceFailure::with(5054, FailureCause::AdapterParameter);
 /// ERROR_CLUSTER_NETINTERFACE_NOT_FOUND, event 1045: no interface can be made on a dead adapter.
-const NO_LINK: Failure = Failure::with(5047, FailureCause::TcpIpInterface);
+const NO_LINK: ResourceFailure = ResourceFailure::with(5047, FailureCause::TcpIpInterface);
 /// NetBIOS addresses of a node at most (Q248605).
 const NETBIOS_MAX: usize = 64;
 /// ERROR_NETBIOS_LIMIT: what event 1044 comes with (Q232910).
-const NETBIOS_LIMIT: Failure = Failure::with(1450, FailureCause::NetbiosInterface);
+const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
 
 impl ClusterHost {
     /// The cluster addresses this node has now, and whether they can have names.
@@ -47,7 +47,11 @@ impl ClusterHost {
         }
     }
 
-    fn try_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) -> Result<(), Failure> {
+    fn try_address(
+        &mut self,
+        resource: ResourceId,
+        desk: &mut Desk<'_>,
+    ) -> Result<(), ResourceFailure> {
         let dll = self.dll(resource).ok_or(NO_NETWORK)?;
         let (&ResourceKind::IpAddress { address, network, netbios }, &Code::Address(code)) =
             (&dll.config.kind, &dll.code)
@@ -73,7 +77,7 @@ impl ClusterHost {
             attached: true,
             has_names: netbios,
         });
-        desk.notify(Notice::AddressUp { number: resource.0, interface, has_names: netbios });
+        desk.notify(HostNotice::AddressUp { number: resource.0, interface, has_names: netbios });
         Ok(())
     }
 
@@ -84,7 +88,7 @@ impl ClusterHost {
         let attached = std::mem::take(&mut code.attached);
         if let Some(interface) = code.interface.filter(|_| attached) {
             self.names.retain(|(number, _), _| *number != resource.0);
-            desk.notify(Notice::AddressDown { number: resource.0, interface });
+            desk.notify(HostNotice::AddressDown { number: resource.0, interface });
         }
     }
 
@@ -104,7 +108,7 @@ impl ClusterHost {
             if is_there {
                 desk.set_up(interface, works);
             }
-            if is_there && seen && self.phase(resource) == Phase::Running {
+            if is_there && seen && self.phase(resource) == DllPhase::Running {
                 self.tell_health(resource, works);
             }
         }

@@ -36,17 +36,17 @@ const MOMENT: SimDuration = SimDuration::from_millis(200);
 const ARP_PROBES: SimDuration = SimDuration::from_secs(2);
 
 /// ERROR_MOD_NOT_FOUND.
-const NO_MODULE: Failure = Failure::with(126, FailureCause::DllNotLoaded);
+const NO_MODULE: ResourceFailure = ResourceFailure::with(126, FailureCause::DllNotLoaded);
 /// ERROR_PATH_NOT_FOUND: the disk of a share's folder must be there when the share is made (event 1068); what
 /// becomes of the disk later it does not see (Q174940).
-const NO_FOLDER: Failure = Failure::with(3, FailureCause::ShareNotMade);
+const NO_FOLDER: ResourceFailure = ResourceFailure::with(3, FailureCause::ShareNotMade);
 /// Where a node says in which folder its Windows is: the key, the value, and what it is if it is not there.
 const SYSTEM_ROOT: (&str, &str, &str) =
     (r"Software\Microsoft\Windows NT\CurrentVersion", "SystemRoot", r"C:\WINNT");
 
 /// What a DLL is doing with one resource.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum Phase {
+enum DllPhase {
     #[default]
     Stopped,
     Starting,
@@ -57,7 +57,7 @@ enum Phase {
 /// The code of one resource on one node.
 #[derive(Debug)]
 pub(super) struct Dll {
-    phase: Phase,
+    phase: DllPhase,
     /// Counts calls: what was planned since an earlier one is void.
     call: u32,
     code: Code,
@@ -96,28 +96,28 @@ struct AddressCode {
 
 /// Why a resource failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct Failure {
+struct ResourceFailure {
     /// The system's number, or 0 if there is none.
     error: u32,
     /// What has an entry of its own in the event log.
     cause: Option<FailureCause>,
 }
 
-impl Failure {
+impl ResourceFailure {
     /// One that has no entry of its own.
-    const fn number(error: u32) -> Failure {
-        Failure { error, cause: None }
+    const fn number(error: u32) -> ResourceFailure {
+        ResourceFailure { error, cause: None }
     }
 
-    const fn with(error: u32, cause: FailureCause) -> Failure {
-        Failure { error, cause: Some(cause) }
+    const fn with(error: u32, cause: FailureCause) -> ResourceFailure {
+        ResourceFailure { error, cause: Some(cause) }
     }
 }
 
 impl Dll {
     pub(super) fn new(config: ResourceConfig) -> Dll {
         let code = Code::of(&config.kind);
-        Dll { phase: Phase::Stopped, call: 0, code, config }
+        Dll { phase: DllPhase::Stopped, call: 0, code, config }
     }
 
     /// Takes what the database says now. An address keeps its place on the network.
@@ -134,7 +134,7 @@ impl Dll {
 
     /// Whether code of the resource runs.
     pub(super) fn runs(&self) -> bool {
-        self.phase != Phase::Stopped
+        self.phase != DllPhase::Stopped
     }
 }
 
@@ -190,8 +190,8 @@ impl ClusterHost {
         self.dlls.get(usize::from(resource.0))
     }
 
-    fn phase(&self, resource: ResourceId) -> Phase {
-        self.dll(resource).map_or(Phase::Stopped, |dll| dll.phase)
+    fn phase(&self, resource: ResourceId) -> DllPhase {
+        self.dll(resource).map_or(DllPhase::Stopped, |dll| dll.phase)
     }
 
     /// Tells the service something about a resource.
@@ -223,7 +223,7 @@ impl ClusterHost {
         dll.call += 1;
         match call {
             ResourceCall::Online => {
-                dll.phase = Phase::Starting;
+                dll.phase = DllPhase::Starting;
                 desk.tell_news(ClusterNews::ResourceRuns { resource, runs: true });
                 match &dll.code {
                     Code::Moment => self.done_after(resource, MOMENT, desk),
@@ -237,7 +237,7 @@ impl ClusterHost {
                 }
             }
             ResourceCall::Offline => {
-                dll.phase = Phase::Stopping;
+                dll.phase = DllPhase::Stopping;
                 match &dll.code {
                     Code::Moment | Code::Address(_) | Code::Share => {
                         self.done_after(resource, MOMENT, desk);
@@ -266,7 +266,7 @@ impl ClusterHost {
     /// What a call asks for is done after this time, unless another call comes before.
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, desk: &Desk<'_>) {
         let Some(dll) = self.dll(resource) else { return };
-        let (call, online) = (dll.call, dll.phase == Phase::Starting);
+        let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
         self.later(desk.time() + time, Due::Step { resource, call, online });
     }
 
@@ -288,7 +288,7 @@ impl ClusterHost {
 
     fn is_online(&mut self, resource: ResourceId) {
         if let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) {
-            dll.phase = Phase::Running;
+            dll.phase = DllPhase::Running;
             self.tell_service(resource, ResourceEvent::Online);
         }
     }
@@ -299,7 +299,7 @@ impl ClusterHost {
     }
 
     /// It could not be brought online, or its own code found that it failed.
-    fn failed(&mut self, resource: ResourceId, why: Failure, desk: &mut Desk<'_>) {
+    fn failed(&mut self, resource: ResourceId, why: ResourceFailure, desk: &mut Desk<'_>) {
         desk.tell_news(ClusterNews::ResourceError { resource, error: why.error });
         self.end_resource(resource, desk);
         let event = why.cause.map_or(ResourceEvent::Failed, ResourceEvent::FailedFor);
@@ -310,7 +310,7 @@ impl ClusterHost {
     fn end_resource(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
         dll.call += 1;
-        if std::mem::take(&mut dll.phase) == Phase::Stopped {
+        if std::mem::take(&mut dll.phase) == DllPhase::Stopped {
             return;
         }
         match &dll.code {

@@ -1,16 +1,16 @@
 //! Network Name: the name is registered through the NetBT of the addresses it depends on, with the name
 //! servers of the node it is on (Q195462). A refused registration fails the resource (Q217199).
 
-use super::{Failure, Phase};
+use super::{DllPhase, ResourceFailure};
 use crate::cluster::world::service::ClusterHost;
 use crate::cluster::{FailureCause, ResourceId, ResourceKind};
-use crate::sim::{Desk, NameIs, Notice};
+use crate::sim::{Desk, HostNotice, NameIs};
 use crate::wire::{NetbiosName, Suffix};
 
 /// ERROR_RESOURCE_NOT_FOUND: no address with NetBIOS to register on (Q217057).
-const NO_ADDRESS: Failure = Failure::with(5007, FailureCause::NameNotRegistered);
+const NO_ADDRESS: ResourceFailure = ResourceFailure::with(5007, FailureCause::NameNotRegistered);
 /// ERROR_DUP_NAME: somebody has the name (event 1052 and its kin).
-const DUPLICATE_NAME: Failure = Failure::with(52, FailureCause::NameNotRegistered);
+const DUPLICATE_NAME: ResourceFailure = ResourceFailure::with(52, FailureCause::NameNotRegistered);
 /// The services whose names a virtual server has: workstation and server.
 const SUFFIXES: [Suffix; 2] = [Suffix::WORKSTATION, Suffix::SERVER];
 
@@ -53,7 +53,7 @@ impl ClusterHost {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {
             for &name in &names {
-                desk.notify(Notice::Name { number: address.0, name, wanted });
+                desk.notify(HostNotice::Name { number: address.0, name, wanted });
             }
         }
         !names.is_empty() && !addresses.is_empty()
@@ -90,12 +90,12 @@ impl ClusterHost {
         let conflict = states.contains(&NameIs::Refused);
         let registered = states.iter().filter(|state| **state == NameIs::Held).count();
         match self.phase(resource) {
-            Phase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, desk),
-            Phase::Starting if registered == names.len() * addresses.len() => {
+            DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, desk),
+            DllPhase::Starting if registered == names.len() * addresses.len() => {
                 self.is_online(resource);
             }
-            Phase::Running if conflict => self.tell_health(resource, false),
-            Phase::Stopping if states.is_empty() => self.is_offline(resource, desk),
+            DllPhase::Running if conflict => self.tell_health(resource, false),
+            DllPhase::Stopping if states.is_empty() => self.is_offline(resource, desk),
             _ => {}
         }
     }

@@ -5,16 +5,16 @@
 //! Alive is a service that the service control manager says is running, and a process that exists. The end
 //! of a process is seen at once, that of a service by the next poll.
 
-use super::{Code, Dll, Failure, MOMENT, Phase};
+use super::{Code, Dll, DllPhase, MOMENT, ResourceFailure};
 use crate::cluster::world::service::ClusterHost;
 use crate::cluster::{ResourceId, ResourceKind};
-use crate::sim::{Death, Desk, Notice, Place, same_program};
+use crate::sim::{Death, Desk, HostNotice, ServicePlace, same_program};
 use std::sync::Arc;
 
 /// ERROR_RESOURCE_NOT_FOUND: no disk, no address or no name to run on.
-const NO_PLACE: Failure = Failure::number(5007);
+const NO_PLACE: ResourceFailure = ResourceFailure::number(5007);
 /// It ended, or could not be started: what follows says which type it is (event 1042).
-const ENDED: Failure = Failure::number(0);
+const ENDED: ResourceFailure = ResourceFailure::number(0);
 
 /// The program's own file, out of a command line: `notes.exe` of `d:\app\notes.exe /quiet`.
 pub(super) fn file_name(command_line: &str) -> String {
@@ -27,7 +27,7 @@ pub(super) fn file_name(command_line: &str) -> String {
 
 /// Whatever still runs of it ends at once.
 pub(super) fn kill(name: &Arc<str>, desk: &mut Desk<'_>) {
-    desk.notify(Notice::Halt(name.clone(), Death::Crash));
+    desk.notify(HostNotice::Halt(name.clone(), Death::Crash));
 }
 
 impl ClusterHost {
@@ -39,7 +39,7 @@ impl ClusterHost {
     ) {
         match self.place(resource, desk) {
             Err(why) => self.failed(resource, why, desk),
-            Ok(place) if desk.has_program(&name) => desk.notify(Notice::Run(name, place)),
+            Ok(place) if desk.has_program(&name) => desk.notify(HostNotice::Run(name, place)),
             Ok(_) => self.done_after(resource, MOMENT, desk),
         }
     }
@@ -51,7 +51,7 @@ impl ClusterHost {
         desk: &mut Desk<'_>,
     ) {
         match desk.has_program(&name) {
-            true => desk.notify(Notice::Halt(name, Death::ShutDown)),
+            true => desk.notify(HostNotice::Halt(name, Death::ShutDown)),
             false => self.done_after(resource, MOMENT, desk),
         }
     }
@@ -72,18 +72,22 @@ impl ClusterHost {
             let code = self.dll(resource).map(|dll| &dll.code);
             let watched = matches!(code, Some(Code::Program { watched: true, .. }));
             match (self.phase(resource), runs) {
-                (Phase::Starting, true) => self.is_online(resource),
-                (Phase::Starting, false) => self.failed(resource, ENDED, desk),
-                (Phase::Running, false) if watched => self.failed(resource, ENDED, desk),
-                (Phase::Running, false) => self.tell_health(resource, false),
-                (Phase::Stopping, false) => self.is_offline(resource, desk),
+                (DllPhase::Starting, true) => self.is_online(resource),
+                (DllPhase::Starting, false) => self.failed(resource, ENDED, desk),
+                (DllPhase::Running, false) if watched => self.failed(resource, ENDED, desk),
+                (DllPhase::Running, false) => self.tell_health(resource, false),
+                (DllPhase::Stopping, false) => self.is_offline(resource, desk),
                 _ => {}
             }
         }
     }
 
     /// What a server with a database has to run on now; nothing for other programs.
-    fn place(&self, resource: ResourceId, desk: &mut Desk<'_>) -> Result<Option<Place>, Failure> {
+    fn place(
+        &self,
+        resource: ResourceId,
+        desk: &mut Desk<'_>,
+    ) -> Result<Option<ServicePlace>, ResourceFailure> {
         let (path, default, needs_name) = match self.dll(resource).map(|dll| &dll.config.kind) {
             Some(ResourceKind::Wins { database_path, .. }) => (database_path, "wins.mdb", false),
             Some(ResourceKind::Dhcp { database_path, .. }) => (database_path, "dhcp.mdb", true),
@@ -94,13 +98,13 @@ impl ClusterHost {
         let below = self.below(resource);
         let is_name = |r: &ResourceId| {
             let dll = self.dll(*r);
-            dll.is_some_and(|dll| matches!(dll.code, Code::Name) && dll.phase == Phase::Running)
+            dll.is_some_and(|dll| matches!(dll.code, Code::Name) && dll.phase == DllPhase::Running)
         };
         let address = self.attached().find(|(r, _, _)| below.contains(r)).ok_or(NO_PLACE)?;
         if needs_name && !below.iter().any(is_name) {
             return Err(NO_PLACE);
         }
-        Ok(Some(Place { interface: address.1, lease, file: format!("{file}{named}") }))
+        Ok(Some(ServicePlace { interface: address.1, lease, file: format!("{file}{named}") }))
     }
 }
 

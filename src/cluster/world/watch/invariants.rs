@@ -9,16 +9,14 @@
 //! long nothing but the reservations of its disks keeps it from what it owned, which `one-writer` judges.
 //! What it still runs after that time is a breach.
 
-use super::look::{Breach, Look, Scene, learns};
+use super::look::{Breach, ClusterLook, Scene, learns};
 use super::oracles::Oracles;
 use super::words::overwrites;
 use crate::base::SimTime;
 use crate::cluster::world::measures::rule;
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::plan::ClusterPlan;
-use crate::cluster::{
-    ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, Observation, ResourceId,
-};
+use crate::cluster::{ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId, Sighting};
 use crate::sim::What;
 use crate::sim::shared::Violation;
 use std::collections::BTreeMap;
@@ -76,7 +74,7 @@ impl Invariants {
         what: What,
         node: NodeId,
         plan: &ClusterPlan,
-        look: &dyn Look,
+        look: &dyn ClusterLook,
     ) {
         let scene = &mut Scene { at, node, plan, look, found: Vec::new() };
         let profile = scene.profile();
@@ -229,19 +227,19 @@ impl Invariants {
         }
     }
 
-    fn observed(&mut self, scene: &mut Scene, observation: Observation) {
+    fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
         let Scene { at, node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
         match observation {
-            Observation::Applied { sequence, digest } => self.applied(scene, sequence, digest),
-            Observation::CheckpointWatched { resource, number, watched } => {
+            Sighting::Applied { sequence, digest } => self.applied(scene, sequence, digest),
+            Sighting::CheckpointWatched { resource, number, watched } => {
                 self.one_watcher(scene, (resource, number), watched);
             }
-            Observation::Members(members) => {
+            Sighting::Members(members) => {
                 self.members.insert(node, members);
                 self.settle(plan);
             }
-            Observation::Committed { sequence, digest }
+            Sighting::Committed { sequence, digest }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
                 self.committed.insert(sequence, digest);
@@ -249,33 +247,33 @@ impl Invariants {
                     self.committed.pop_first();
                 }
             }
-            Observation::ReplayBegan { sequence } => {
+            Sighting::ReplayBegan { sequence } => {
                 self.replayed.insert(node, (sequence, BTreeMap::new()));
             }
-            Observation::Replayed { sequence, digest } => {
+            Sighting::Replayed { sequence, digest } => {
                 if let Some((_, changes)) = self.replayed.get_mut(&node) {
                     changes.insert(sequence, digest);
                 }
             }
-            Observation::Formed => {
+            Sighting::Formed => {
                 self.in_cluster.insert(node);
                 self.formed(scene);
                 self.settle(plan);
             }
-            Observation::Joined => {
+            Sighting::Joined => {
                 self.in_cluster.insert(node);
                 self.settle(plan);
             }
-            Observation::ArbitrationBegan { challenge } => {
+            Sighting::ArbitrationBegan { challenge } => {
                 self.disputed = true;
                 if challenge {
                     self.resets.insert(node, 0);
                 }
             }
-            Observation::ArbitrationEnded { won: false } => {
+            Sighting::ArbitrationEnded { won: false } => {
                 self.resets.remove(&node);
             }
-            Observation::DiskHeld { disk, held } if plan.config.quorum_disk() == Some(disk) => {
+            Sighting::DiskHeld { disk, held } if plan.config.quorum_disk() == Some(disk) => {
                 self.holders.remove(node);
                 if held {
                     let disturbed = match self.resets.remove(&node) {
@@ -376,7 +374,7 @@ impl Invariants {
     }
 
     /// Looks at what is left when the run ends.
-    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn Look) {
+    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterLook) {
         let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
             Oracles::end(at, holder, look, &mut self.breaches);

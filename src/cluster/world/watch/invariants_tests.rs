@@ -1,6 +1,6 @@
 //! Each rule is told a history that breaks it, and one that nearly does.
 
-use super::super::look::Listed;
+use super::super::look::SeenCheckpoint;
 use super::*;
 use crate::base::SimDuration;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, entry};
@@ -33,11 +33,11 @@ struct Fake {
     running: Vec<(NodeId, ResourceId)>,
     sequence: u64,
     resources: Vec<ResourceId>,
-    listed: Vec<Listed>,
+    listed: Vec<SeenCheckpoint>,
     files: Vec<String>,
 }
 
-impl Look for Fake {
+impl ClusterLook for Fake {
     fn is_up(&self, node: NodeId, _: SimTime) -> bool {
         !self.asleep.contains(&node)
     }
@@ -56,7 +56,7 @@ impl Look for Fake {
     fn resources(&self, _: NodeId) -> Vec<ResourceId> {
         self.resources.clone()
     }
-    fn listed(&self, _: NodeId) -> Vec<Listed> {
+    fn listed(&self, _: NodeId) -> Vec<SeenCheckpoint> {
         self.listed.clone()
     }
     fn node(&self, node: NodeId) -> &str {
@@ -91,8 +91,13 @@ impl Story {
         let resources = &plan.clusters()[0].config.resources;
         let stock = resources.iter().position(|r| r.name == "stock").expect("it is there");
         let stock = ResourceId(stock as u16);
-        let listed =
-            vec![Listed { resource: stock, number: 1, key: KEY, file: FILE.into(), digest: 5 }];
+        let listed = vec![SeenCheckpoint {
+            resource: stock,
+            number: 1,
+            key: KEY,
+            file: FILE.into(),
+            digest: 5,
+        }];
         let look =
             Fake { resources: vec![stock], listed, files: vec![FILE.into()], ..Fake::default() };
         let at = SimTime::ZERO;
@@ -112,12 +117,12 @@ impl Story {
         self.invariants.take(self.at, what, node, &self.plan.clusters()[0], &self.look);
     }
 
-    fn seen(&mut self, node: NodeId, observation: Observation) {
+    fn seen(&mut self, node: NodeId, observation: Sighting) {
         self.tell(node, What::told(&ClusterNews::Observed(observation)));
     }
 
     fn members(&mut self, node: NodeId, members: impl IntoIterator<Item = NodeId>) {
-        self.seen(node, Observation::Members(members.into_iter().collect()));
+        self.seen(node, Sighting::Members(members.into_iter().collect()));
     }
 
     fn runs(&mut self, node: NodeId, runs: bool) {
@@ -131,7 +136,7 @@ impl Story {
 
     fn state(&mut self, node: NodeId, state: ResourceState) {
         let resource = self.stock;
-        self.seen(node, Observation::Resource { resource, state });
+        self.seen(node, Sighting::Resource { resource, state });
     }
 
     fn key(&mut self, node: NodeId, event: KeyEvent, digest: u64) {
@@ -140,30 +145,30 @@ impl Story {
 
     fn saving(&mut self, node: NodeId, digest: u64) {
         let (resource, cause) = (self.stock, SaveCause::Changed);
-        self.seen(node, Observation::CheckpointSaving { resource, number: 1, cause, digest });
+        self.seen(node, Sighting::CheckpointSaving { resource, number: 1, cause, digest });
     }
 
     fn saved(&mut self, node: NodeId, digest: u64) {
         let resource = self.stock;
-        self.seen(node, Observation::CheckpointSaved { resource, number: 1, digest });
+        self.seen(node, Sighting::CheckpointSaved { resource, number: 1, digest });
     }
 
     fn restored(&mut self, node: NodeId, digest: Option<u64>) {
         let resource = self.stock;
-        self.seen(node, Observation::CheckpointRestored { resource, number: 1, digest });
+        self.seen(node, Sighting::CheckpointRestored { resource, number: 1, digest });
     }
 
     fn watched(&mut self, node: NodeId, watched: bool) {
         let resource = self.stock;
-        self.seen(node, Observation::CheckpointWatched { resource, number: 1, watched });
+        self.seen(node, Sighting::CheckpointWatched { resource, number: 1, watched });
     }
 
     /// An update that these nodes apply, and the first of them tells to be done.
     fn update(&mut self, nodes: &[NodeId], sequence: u64, digest: u64) {
         for &node in nodes {
-            self.seen(node, Observation::Applied { sequence, digest });
+            self.seen(node, Sighting::Applied { sequence, digest });
         }
-        self.seen(nodes[0], Observation::Committed { sequence, digest });
+        self.seen(nodes[0], Sighting::Committed { sequence, digest });
     }
 
     fn broken(&self) -> Vec<&'static str> {
@@ -260,9 +265,9 @@ fn a_write_onto_anothers_volume_breaks_one_writer_by_the_article_that_tells_of_i
     ] {
         let mut story = Story::new(profile);
         for node in [A, B, NodeId(3)] {
-            story.seen(node, Observation::Joined);
+            story.seen(node, Sighting::Joined);
         }
-        story.seen(B, Observation::ArbitrationBegan { challenge: true });
+        story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         if !challenged {
             // All have one membership again; what was mounted twice still is.
             story.members(A, [A, B, NodeId(3)]);
@@ -276,13 +281,13 @@ fn a_write_onto_anothers_volume_breaks_one_writer_by_the_article_that_tells_of_i
 fn a_quorum_held_twice_breaks_one_holder() {
     let disk = DiskId(0);
     let mut story = Story::w2k();
-    story.seen(A, Observation::DiskHeld { disk, held: true });
-    story.seen(A, Observation::DiskHeld { disk, held: false });
-    story.seen(B, Observation::DiskHeld { disk, held: true });
+    story.seen(A, Sighting::DiskHeld { disk, held: true });
+    story.seen(A, Sighting::DiskHeld { disk, held: false });
+    story.seen(B, Sighting::DiskHeld { disk, held: true });
     story.tell(B, What::told(&ClusterNews::Down(None)));
-    story.seen(A, Observation::DiskHeld { disk, held: true });
+    story.seen(A, Sighting::DiskHeld { disk, held: true });
     assert_eq!(story.broken(), [""; 0]);
-    story.seen(B, Observation::DiskHeld { disk, held: true });
+    story.seen(B, Sighting::DiskHeld { disk, held: true });
     assert_eq!(story.broken(), ["one-holder"]);
 }
 
@@ -293,14 +298,14 @@ fn a_quorum_taken_by_a_node_that_boots_is_as_its_article_says() {
     {
         let disk = DiskId(0);
         let mut story = Story::new(ClusterProfile::nt40(6));
-        story.seen(A, Observation::DiskHeld { disk, held: true });
+        story.seen(A, Sighting::DiskHeld { disk, held: true });
         if is_member {
-            story.seen(B, Observation::Joined);
+            story.seen(B, Sighting::Joined);
         }
         if challenges {
-            story.seen(B, Observation::ArbitrationBegan { challenge: true });
+            story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         }
-        story.seen(B, Observation::DiskHeld { disk, held: true });
+        story.seen(B, Sighting::DiskHeld { disk, held: true });
         assert_eq!(story.quirks(), [quirk]);
     }
 }
@@ -310,10 +315,10 @@ fn a_bus_reset_in_the_middle_of_a_challenge_may_cost_a_live_holder_the_quorum() 
     for (resets, broken) in [(1, vec!["one-holder"]), (2, vec![])] {
         let disk = DiskId(0);
         let mut story = Story::w2k();
-        story.seen(A, Observation::DiskHeld { disk, held: true });
-        story.seen(B, Observation::ArbitrationBegan { challenge: true });
+        story.seen(A, Sighting::DiskHeld { disk, held: true });
+        story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         (0..resets).for_each(|_| story.tell(B, RESET));
-        story.seen(B, Observation::DiskHeld { disk, held: true });
+        story.seen(B, Sighting::DiskHeld { disk, held: true });
         assert_eq!(story.broken(), broken);
     }
 }
@@ -328,17 +333,17 @@ fn who_is_named_holder_gets_the_disk_before_the_last_one_has_noticed_a_bus_reset
     ] {
         let disk = DiskId(0);
         let mut story = Story::w2k();
-        story.seen(A, Observation::DiskHeld { disk, held: true });
+        story.seen(A, Sighting::DiskHeld { disk, held: true });
         // A challenge that was lost says nothing of the next time.
-        story.seen(B, Observation::ArbitrationBegan { challenge: true });
+        story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         (0..2).for_each(|_| story.tell(B, RESET));
-        story.seen(B, Observation::ArbitrationEnded { won: false });
+        story.seen(B, Sighting::ArbitrationEnded { won: false });
         story.at += wait;
         if reset {
             story.tell(B, What::BusReset { dropped: 1, is_fault: true });
         }
         story.at += waits;
-        story.seen(B, Observation::DiskHeld { disk, held: true });
+        story.seen(B, Sighting::DiskHeld { disk, held: true });
         assert_eq!(story.broken(), broken);
     }
 }
@@ -349,12 +354,12 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
     story.update(&[A, B, NodeId(3)], 1, 10);
     story.update(&[B, A, NodeId(3)], 2, 20);
     assert_eq!(story.broken(), [""; 0]);
-    story.seen(A, Observation::Applied { sequence: 3, digest: 30 });
-    story.seen(B, Observation::Applied { sequence: 3, digest: 31 });
+    story.seen(A, Sighting::Applied { sequence: 3, digest: 30 });
+    story.seen(B, Sighting::Applied { sequence: 3, digest: 31 });
     assert_eq!(story.broken(), ["update-order"]);
-    story.seen(A, Observation::Applied { sequence: 2, digest: 20 });
+    story.seen(A, Sighting::Applied { sequence: 2, digest: 20 });
     assert_eq!(story.broken().len(), 2, "backwards");
-    story.seen(NodeId(3), Observation::Applied { sequence: 4, digest: 40 });
+    story.seen(NodeId(3), Sighting::Applied { sequence: 4, digest: 40 });
     assert_eq!(story.broken().len(), 3, "one left out");
     story.tell(B, What::told(&ClusterNews::Down(Some(HaltReason::UpdateFailed))));
     assert_eq!(story.broken(), ["update-order"; 4]);
@@ -364,7 +369,7 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
 fn a_number_that_only_the_dead_have_used_is_given_out_again() {
     let mut story = Story::w2k();
     story.update(&[A, B], 1, 10);
-    story.seen(A, Observation::Applied { sequence: 2, digest: 20 });
+    story.seen(A, Sighting::Applied { sequence: 2, digest: 20 });
     story.tell(A, What::told(&ClusterNews::Down(None)));
     story.members(B, [B]);
     story.update(&[B], 2, 21);
@@ -383,7 +388,7 @@ fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time
         }
         story.members(A, [A]);
         story.look.asleep.push(A);
-        story.seen(A, Observation::Applied { sequence: 1, digest: 11 });
+        story.seen(A, Sighting::Applied { sequence: 1, digest: 11 });
         story.look.asleep.clear();
         if stops {
             story.tell(A, What::told(&ClusterNews::Down(None)));
@@ -400,16 +405,16 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
         let mut story = Story::w2k();
         story.members(B, [B, NodeId(3)]);
         for node in [B, NodeId(3)] {
-            story.seen(node, Observation::Applied { sequence: 1, digest: 10 });
+            story.seen(node, Sighting::Applied { sequence: 1, digest: 10 });
         }
         if confirmed {
-            story.seen(B, Observation::Committed { sequence: 1, digest: 10 });
+            story.seen(B, Sighting::Committed { sequence: 1, digest: 10 });
         }
         for node in [B, NodeId(3)] {
             story.tell(node, What::told(&ClusterNews::Down(None)));
         }
         story.members(A, [A]);
-        story.seen(A, Observation::Applied { sequence: 1, digest: 11 });
+        story.seen(A, Sighting::Applied { sequence: 1, digest: 11 });
         assert_eq!(story.broken(), broken);
     }
 }
@@ -425,11 +430,11 @@ fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> Story {
         story.tell(node, What::told(&ClusterNews::Down(None)));
     }
     story.look.sequence = has;
-    story.seen(B, Observation::ReplayBegan { sequence: 1 });
+    story.seen(B, Sighting::ReplayBegan { sequence: 1 });
     for &(sequence, digest) in replayed {
-        story.seen(B, Observation::Replayed { sequence, digest });
+        story.seen(B, Sighting::Replayed { sequence, digest });
     }
-    story.seen(B, Observation::Formed);
+    story.seen(B, Sighting::Formed);
     story
 }
 
@@ -455,7 +460,7 @@ fn what_was_changed_while_all_were_up_need_not_be_in_the_log() {
     for node in [A, B, NodeId(3)] {
         story.tell(node, What::told(&ClusterNews::Down(None)));
     }
-    story.seen(B, Observation::Formed);
+    story.seen(B, Sighting::Formed);
     assert_eq!(story.broken(), [""; 0]);
 }
 

@@ -11,16 +11,16 @@
 //! What is set back by hand, or is in the restored content all the same, is not lost; neither is what was
 //! edited while the key was on no list. Of a value that was written many times each lost write counts.
 
-use super::look::{Look, Outside};
+use super::look::{ClusterLook, Outside};
 use crate::base::SimTime;
 use crate::cluster::world::measures::OfCluster;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
-use crate::cluster::{ClusterConfig, Database, NodeId, Observation, ResourceId, SaveCause};
-use crate::registry::{Key, KeyPath};
+use crate::cluster::{ClusterConfig, Database, NodeId, ResourceId, SaveCause, Sighting};
+use crate::registry::{KeyPath, RegKey};
 use crate::sim::What;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::key_parts::{Content, Part, Place, content_at, differences, shown};
+use super::key_parts::{KeyPart, PartContent, PartPlace, content_at, differences, shown};
 use crate::cluster::world::now::{name_of, owner_of};
 
 /// Unsaved changes of one key on one node that are remembered one by one. Of more, the last two writes of a
@@ -36,13 +36,13 @@ type Id = (ResourceId, u32);
 
 /// A part of a key has another content since then.
 #[derive(Clone, Debug)]
-struct Change {
-    place: Place,
+struct PartChange {
+    place: PartPlace,
     /// The first and the last write that this stands for, and how many they were.
     from: SimTime,
     at: SimTime,
     count: u64,
-    after: Content,
+    after: PartContent,
     /// The checkpoints whose resource the node owned: who takes that over goes on from what was saved of
     /// them.
     owned: Vec<Id>,
@@ -52,9 +52,9 @@ struct Change {
 /// A key as one node has it.
 #[derive(Debug, Default)]
 struct Copy {
-    content: Option<Key>,
+    content: Option<RegKey>,
     /// What was changed since it was restored. Of what is saved, the last change of each part is enough.
-    changes: Vec<Change>,
+    changes: Vec<PartChange>,
 }
 
 /// Changes of one part of a key that are lost.
@@ -71,10 +71,10 @@ pub struct Loss {
     /// On which node.
     node: String,
     key: KeyPath,
-    place: Place,
-    was: Content,
+    place: PartPlace,
+    was: PartContent,
     /// What there is instead.
-    is: Content,
+    is: PartContent,
     /// When the checkpoint was saved last.
     saved: Option<SimTime>,
 }
@@ -155,23 +155,23 @@ impl Keys {
         }
     }
 
-    fn observed(&mut self, node: NodeId, observation: Observation, now: &Outside) {
+    fn observed(&mut self, node: NodeId, observation: Sighting, now: &Outside) {
         match observation {
-            Observation::Reloaded => self.reloaded(node, now),
-            Observation::CheckpointWatched { resource, number, watched } => {
+            Sighting::Reloaded => self.reloaded(node, now),
+            Sighting::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
                 match watched {
                     true => self.watched.insert(of),
                     false => self.watched.remove(&of),
                 };
             }
-            Observation::CheckpointSaving { resource, number, cause, .. } => {
+            Sighting::CheckpointSaving { resource, number, cause, .. } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id) else { return };
                 let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
                 self.saving.insert((node, id), (read, cause));
             }
-            Observation::CheckpointSaved { resource, number, .. } => {
+            Sighting::CheckpointSaved { resource, number, .. } => {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
                 let name = name_of(resource, now.site, now.world);
@@ -179,7 +179,7 @@ impl Keys {
                 self.notes.extend(note);
                 self.goes_on(node, id, false, now);
             }
-            Observation::CheckpointRestored { resource, number, digest } => {
+            Sighting::CheckpointRestored { resource, number, digest } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id).cloned() else { return };
                 let name = name_of(resource, now.site, now.world);
@@ -319,11 +319,11 @@ impl Keys {
         let known = self.losses.len();
         for ((on, _), copy) in self.copies.iter_mut().filter(|((_, of), _)| *of == key) {
             let (here, gave_up) = (*on == node, !self.watched.contains(&(*on, id)));
-            let ends = |change: &mut Change| match here {
+            let ends = |change: &mut PartChange| match here {
                 true => restored,
                 false => gave_up && change.owned.contains(&id),
             };
-            let mut parts: BTreeMap<Place, Vec<Change>> = BTreeMap::new();
+            let mut parts: BTreeMap<PartPlace, Vec<PartChange>> = BTreeMap::new();
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
@@ -368,15 +368,22 @@ impl Keys {
 
 impl Copy {
     /// Something has another content. `filled`: it is a key, and what is in it is told next.
-    fn changed(&mut self, at: SimTime, place: Place, after: Content, owned: &[Id], filled: bool) {
-        if place.part == Part::Key {
+    fn changed(
+        &mut self,
+        at: SimTime,
+        place: PartPlace,
+        after: PartContent,
+        owned: &[Id],
+        filled: bool,
+    ) {
+        if place.part == KeyPart::Key {
             // Who deletes a key deletes what was set in it; who makes it again takes that back.
             let known = self.changes.len();
             self.changes.retain(|change| match after {
-                Content::Nothing => !change.place.key.is_within(&place.key),
+                PartContent::Nothing => !change.place.key.is_within(&place.key),
                 _ => change.place != place,
             });
-            if after == Content::Key && (filled || self.changes.len() < known) {
+            if after == PartContent::Key && (filled || self.changes.len() < known) {
                 return;
             }
         }
@@ -388,7 +395,7 @@ impl Copy {
             return;
         }
         let owned = owned.to_vec();
-        let change = Change { place, from: at, at, count: 1, after, owned, saved: false };
+        let change = PartChange { place, from: at, at, count: 1, after, owned, saved: false };
         self.changes.push(change);
     }
 
@@ -429,22 +436,22 @@ impl Loss {
         let (first, last) = self.changed;
         let name = place.full_name(key);
         let what = match (count, &self.was) {
-            (1, Content::Value(_)) => {
+            (1, PartContent::Value(_)) => {
                 format!("{} in {key}, changed on {node} at {last}", place.text(&self.was))
             }
-            (1, Content::Nothing) => format!("the deletion of {name} on {node} at {last}"),
-            (1, Content::Key) => format!("the new key {name}, made on {node} at {last}"),
-            (1, Content::Rights(_)) => format!("{name}, changed on {node} at {last}"),
+            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
+            (1, PartContent::Key) => format!("the new key {name}, made on {node} at {last}"),
+            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
             _ => format!(
                 "{count} changes of {name} on {node} from {first} to {last}, the last: {}",
                 place.text(&self.was)
             ),
         };
         let is = match &self.is {
-            Content::Value(value) => format!("it is {}", shown(value)),
-            Content::Nothing => "it is not there".to_string(),
-            Content::Key => "it is there".to_string(),
-            Content::Rights(_) => "they are others".to_string(),
+            PartContent::Value(value) => format!("it is {}", shown(value)),
+            PartContent::Nothing => "it is not there".to_string(),
+            PartContent::Key => "it is there".to_string(),
+            PartContent::Rights(_) => "they are others".to_string(),
         };
         match self.saved {
             Some(saved) => format!("{what}; {is}, as saved at {saved}"),
@@ -454,7 +461,7 @@ impl Loss {
 }
 
 /// A key in a node's registry now.
-fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a Key> {
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a RegKey> {
     now.registry(node)?.key(key)
 }
 

@@ -12,7 +12,7 @@ use crate::sim::{Host, Life, World};
 
 /// A registry checkpoint as the cluster database of a node lists it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Listed {
+pub(super) struct SeenCheckpoint {
     /// The resource.
     pub resource: ResourceId,
     /// The number in the resource's list.
@@ -26,7 +26,7 @@ pub(super) struct Listed {
 }
 
 /// The state of a cluster from outside.
-pub(super) trait Look {
+pub(super) trait ClusterLook {
     /// Whether a node's service is awake, and has been for so long that it knows who the members are.
     fn is_up(&self, node: NodeId, at: SimTime) -> bool;
     /// The group and the name of a resource whose code runs on a node.
@@ -40,7 +40,7 @@ pub(super) trait Look {
     /// The resources in a node's database.
     fn resources(&self, node: NodeId) -> Vec<ResourceId>;
     /// The checkpoints in a node's database, those of resources that are gone included.
-    fn listed(&self, node: NodeId) -> Vec<Listed>;
+    fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint>;
     /// The checkpoint files on the quorum disk; `None` if the quorum is no disk.
     fn files(&self) -> Option<Vec<String>>;
     /// What people call a node.
@@ -76,7 +76,7 @@ pub(super) struct Scene<'a> {
     pub at: SimTime,
     pub node: NodeId,
     pub plan: &'a ClusterPlan,
-    pub look: &'a dyn Look,
+    pub look: &'a dyn ClusterLook,
     pub found: Vec<Breach>,
 }
 
@@ -120,7 +120,7 @@ impl Outside<'_> {
     }
 }
 
-impl Look for Outside<'_> {
+impl ClusterLook for Outside<'_> {
     fn is_up(&self, node: NodeId, at: SimTime) -> bool {
         let knows = |since: SimTime| at > since + learns(&self.plan.config.profile);
         self.host(node).is_some_and(|host| {
@@ -156,12 +156,12 @@ impl Look for Outside<'_> {
         known.into_iter().flatten().map(|(id, _)| id).collect()
     }
 
-    fn listed(&self, node: NodeId) -> Vec<Listed> {
+    fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint> {
         let Some(service) = self.service(node) else { return Vec::new() };
         let digest = |key: &KeyPath| self.registry(node).map_or(0, |all| all.digest(key));
         let database = service.database();
         let all = database.all_checkpoints().into_iter();
-        all.map(|(resource, number, key)| Listed {
+        all.map(|(resource, number, key)| SeenCheckpoint {
             resource,
             number,
             key: key_number(&key),

@@ -9,12 +9,12 @@ mod look;
 mod oracles;
 mod words;
 
-use super::conditions::Expected as ExpectedQuirks;
+use super::conditions::ExpectedQuirks;
 use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::plan::ClusterPlan;
 use invariants::Invariants;
 use keys::Keys;
-use look::{Breach, Look, Outside};
+use look::{Breach, ClusterLook, Outside};
 use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
@@ -23,7 +23,7 @@ use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::ClusterWorld;
 use crate::cluster::world::measures::{OfCluster, nodes_of};
 use crate::cluster::world::now::{group_online, is_wanted, name_of, resource};
-use crate::cluster::{ClusterError, GroupId, NodeId, Observation, ResourceId, ResourceState};
+use crate::cluster::{ClusterError, GroupId, NodeId, ResourceId, ResourceState, Sighting};
 use crate::measure::{ExpectationResult, Expected, Verdict};
 use crate::scenario::{Audience, HostRef, Plan, Witness};
 use crate::sim::shared::Violation;
@@ -271,26 +271,26 @@ impl SiteWatch {
         }
     }
 
-    fn observed(&mut self, what: What, node: NodeId, observation: Observation, now: &Outside) {
+    fn observed(&mut self, what: What, node: NodeId, observation: Sighting, now: &Outside) {
         let &Outside { at, site, world, .. } = now;
         match observation {
-            Observation::Formed => self.notes.push("forms the cluster".into()),
-            Observation::Joined => self.notes.push("joins the cluster".into()),
-            Observation::ArbitrationEnded { won } => {
+            Sighting::Formed => self.notes.push("forms the cluster".into()),
+            Sighting::Joined => self.notes.push("joins the cluster".into()),
+            Sighting::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
                 self.notes.push(format!("{how} the arbitration for the quorum"));
             }
-            Observation::GroupTaken(group) => {
+            Sighting::GroupTaken(group) => {
                 let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
                 let awaited = !watch.online && is_wanted(group, site, world);
                 self.untold.push(OfCluster::Taken { group, awaited });
                 self.notes.push(format!("owns {}", watch.name));
                 self.look_at_group(what, node, group, now);
             }
-            Observation::GroupGiven(group) => self.look_at_group(what, node, group, now),
+            Sighting::GroupGiven(group) => self.look_at_group(what, node, group, now),
             // Its resources may be others now: deleted, new, or moved here from another group.
-            Observation::Reloaded => self.look_at_groups(what, node, now),
-            Observation::Resource { resource: id, state } => {
+            Sighting::Reloaded => self.look_at_groups(what, node, now),
+            Sighting::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
                     self.notes.push(format!("{} has failed", name_of(id, site, world)));
                 }
@@ -298,7 +298,7 @@ impl SiteWatch {
                     self.look_at_group(what, node, config.group, now);
                 }
             }
-            Observation::GaveUp { resource: id, why } => {
+            Sighting::GaveUp { resource: id, why } => {
                 let text = format!("{}: {}", name_of(id, site, world), gave_up(why));
                 let group = resource(id, site, world).map(|config| usize::from(config.group.0));
                 let group = group.and_then(|group| self.groups.get_mut(group));
@@ -335,14 +335,14 @@ impl SiteWatch {
             let why = match (what, what.news()) {
                 (What::Down(how), _) => format!("{node} {}", how.words()),
                 (_, Some(&ClusterNews::Down(_))) => format!("the cluster service of {node} ends"),
-                (_, Some(&ClusterNews::Observed(Observation::Resource { resource, state }))) => {
+                (_, Some(&ClusterNews::Observed(Sighting::Resource { resource, state }))) => {
                     let resource = name_of(resource, site, world);
                     match state {
                         ResourceState::Failed => format!("{resource} has failed on {node}"),
                         _ => format!("{resource} goes offline on {node}"),
                     }
                 }
-                (_, Some(&ClusterNews::Observed(Observation::GroupGiven(_)))) => {
+                (_, Some(&ClusterNews::Observed(Sighting::GroupGiven(_)))) => {
                     format!("{node} gives it away")
                 }
                 _ => "it has other resources".into(),

@@ -4,12 +4,12 @@
 //! quorum, by what the cluster services tell of their bytes. A write that was begun may be on the disk or
 //! not until its end is told; an end that nobody lived to tell leaves it open for ever.
 
-use super::look::{Breach, Look, Scene};
+use super::look::{Breach, ClusterLook, Scene};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::checkpoint::RETRY;
 use crate::cluster::world::measures::rule;
 use crate::cluster::world::news::KeyEvent;
-use crate::cluster::{ClusterProfile, NodeId, Observation, ResourceId, ResourceState};
+use crate::cluster::{ClusterProfile, NodeId, ResourceId, ResourceState, Sighting};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Saved contents kept for a key.
@@ -159,10 +159,10 @@ impl Oracles {
     }
 
     /// A node's service tells something.
-    pub fn observed(&mut self, scene: &mut Scene, observation: Observation) {
+    pub fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
         let Scene { at, node, look, .. } = *scene;
         match observation {
-            Observation::CheckpointSaving { resource, number, digest, .. } => {
+            Sighting::CheckpointSaving { resource, number, digest, .. } => {
                 self.writing.insert((node, resource, number));
                 let file = self.files.entry((resource, number)).or_default();
                 let open = file.open.entry(node).or_default();
@@ -170,7 +170,7 @@ impl Oracles {
                     open.push(digest);
                 }
             }
-            Observation::CheckpointSaved { resource, number, digest } => {
+            Sighting::CheckpointSaved { resource, number, digest } => {
                 self.writing.remove(&(node, resource, number));
                 self.put_off(node, at + scene.profile().checkpoint_save_delay + LATE);
                 let file = self.files.entry((resource, number)).or_default();
@@ -181,7 +181,7 @@ impl Oracles {
                     open.drain(..upto);
                 }
             }
-            Observation::CheckpointRestored { resource, number, digest } => {
+            Sighting::CheckpointRestored { resource, number, digest } => {
                 if let Some(all) = self.starting.get_mut(&(node, resource)) {
                     all.remove(&number);
                 }
@@ -189,15 +189,15 @@ impl Oracles {
                     self.restored(scene, resource, number, digest);
                 }
             }
-            Observation::CheckpointWatched { resource, number, watched } => {
+            Sighting::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
                 (file.closed, file.given_up) = (!watched, None);
             }
-            Observation::Resource { resource, state: ResourceState::OnlinePending } => {
+            Sighting::Resource { resource, state: ResourceState::OnlinePending } => {
                 self.failed.remove(&(node, resource));
                 self.starts(node, resource, look);
             }
-            Observation::Resource { resource, state } if state != ResourceState::Online => {
+            Sighting::Resource { resource, state } if state != ResourceState::Online => {
                 self.starting.remove(&(node, resource));
                 match state {
                     ResourceState::Failed => drop(self.failed.insert((node, resource))),
@@ -255,7 +255,7 @@ impl Oracles {
     }
 
     /// A resource is on its way online: what has to come before its code runs.
-    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn Look) {
+    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterLook) {
         if self.starting.contains_key(&(node, resource)) {
             return;
         }
@@ -268,7 +268,7 @@ impl Oracles {
         let Some(files) = look.files() else { return };
         let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
         let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
-        let first = |it: &&super::look::Listed| match is_there(&it.file) {
+        let first = |it: &&super::look::SeenCheckpoint| match is_there(&it.file) {
             true => Some((it.number, Before::Restored)),
             // A key of several resources may come from the file of another one.
             false if shared(it.key) => None,
@@ -304,7 +304,7 @@ impl Oracles {
     }
 
     /// The run is over: what was deleted is gone. `holder` holds the quorum.
-    pub fn end(at: SimTime, holder: NodeId, look: &dyn Look, out: &mut Vec<Breach>) {
+    pub fn end(at: SimTime, holder: NodeId, look: &dyn ClusterLook, out: &mut Vec<Breach>) {
         let (known, listed) = (look.resources(holder), look.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
             let detail = format!(

@@ -1,7 +1,7 @@
 //! What happens in clusters, in words: for the timeline, and for expectations that say why they failed.
 
 use crate::cluster::world::{ClusterNews, KeyEvent};
-use crate::cluster::{ClusterConfig, GaveUp, GroupId, HaltReason, Observation, ResourceState};
+use crate::cluster::{ClusterConfig, GaveUp, GroupId, HaltReason, ResourceState, Sighting};
 use crate::sim::shared::Signature;
 
 /// Why a cluster service ended by itself.
@@ -55,15 +55,15 @@ pub fn cause(news: &ClusterNews, host: &str, config: &ClusterConfig) -> String {
     }
 }
 
-fn of_cluster(observation: Observation, host: &str, config: &ClusterConfig) -> String {
+fn of_cluster(observation: Sighting, host: &str, config: &ClusterConfig) -> String {
     let group = |id: GroupId| {
         let group = config.groups.get(usize::from(id.0));
         group.map_or("a group", |group| group.name.as_str())
     };
     match observation {
-        Observation::GroupTaken(id) => format!("{host} takes {}", group(id)),
-        Observation::GroupGiven(id) => format!("{host} gives {} away", group(id)),
-        Observation::Resource { resource, state } => {
+        Sighting::GroupTaken(id) => format!("{host} takes {}", group(id)),
+        Sighting::GroupGiven(id) => format!("{host} gives {} away", group(id)),
+        Sighting::Resource { resource, state } => {
             let resource = config.resources.get(usize::from(resource.0));
             let name = resource.map_or("a resource", |resource| resource.name.as_str());
             let is = match state {
@@ -75,9 +75,9 @@ fn of_cluster(observation: Observation, host: &str, config: &ClusterConfig) -> S
             };
             format!("{name} {is} on {host}")
         }
-        Observation::Formed => format!("{host} forms the cluster"),
-        Observation::Joined => format!("{host} joins the cluster"),
-        Observation::Members(_) => format!("{host} sees other members"),
+        Sighting::Formed => format!("{host} forms the cluster"),
+        Sighting::Joined => format!("{host} joins the cluster"),
+        Sighting::Members(_) => format!("{host} sees other members"),
         _ => format!("the cluster service of {host}"),
     }
 }

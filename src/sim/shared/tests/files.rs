@@ -94,7 +94,7 @@ fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
     let mut bus = bus();
     let now = online(&mut bus, A, Q, t(0));
     let behind = bus.append(A, Q, "log", b"ab", Flush::Behind, now);
-    assert_eq!(behind, Answer { at: now, result: Ok(()) });
+    assert_eq!(behind, BusAnswer { at: now, result: Ok(()) });
     let _ = bus.append(A, Q, "log", b"cd", Flush::Behind, now);
     let _ = bus.write_at(A, Q, "log", (1, b"BC"), Flush::Behind, now);
     assert_eq!(content(&mut bus, A, "log", now), Some(b"aBCd".to_vec()), "its programs see it");
@@ -142,7 +142,7 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
     assert_eq!(bus.next_deadline(), Some(now), "its cache is overdue");
     bus.on_deadline(now);
     assert!(happened(&mut bus).contains(&lost(A, "log", 5)), "event 26");
-    assert_eq!(bus.phase(A, Q, now), Phase::Offline);
+    assert_eq!(bus.phase(A, Q, now), MountPhase::Offline);
     assert_eq!(bus.read(A, Q, "log", now).result, Err(FileError::NotMounted));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"kept".to_vec()));
     // The same found by an access, and by a renewal.
@@ -159,7 +159,7 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
         } else {
             assert_eq!(bus.reserve(A, Q, now).result, Err(conflict));
         }
-        assert_eq!(bus.phase(A, Q, now), Phase::Offline);
+        assert_eq!(bus.phase(A, Q, now), MountPhase::Offline);
     }
 }
 
@@ -208,7 +208,7 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     assert_eq!(FileError::Full.code(), 112);
     assert!(happened(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
-    assert_eq!(bus.phase(A, Q, now), Phase::Online);
+    assert_eq!(bus.phase(A, Q, now), MountPhase::Online);
     bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("it is there");
     bus.fault(&BusFault::DiskSlow { disk: Q, factor: 50 }, now).expect("it is there");
     let slow = bus.append(A, Q, "a", b"5", Flush::Through, t(5000));
@@ -387,7 +387,7 @@ fn an_enclosure_that_loses_power_forgets_its_reservations() {
     let lease = bus.lease(A, Q, now).expect("it is online");
     bus.enclosure_power_cut(written.at, &mut chance(1));
     assert_eq!((bus.holder(Q), lease.is_valid()), (None, false));
-    assert_eq!(bus.phase(A, Q, written.at), Phase::Offline);
+    assert_eq!(bus.phase(A, Q, written.at), MountPhase::Offline);
     assert!(bus.needs_check(Q, written.at));
     let now = online(&mut bus, B, Q, t(5000));
     assert_eq!(content(&mut bus, B, "f", now), Some(b"1".to_vec()));

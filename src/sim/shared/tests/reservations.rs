@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn one_node_holds_a_disk_and_the_others_meet_a_conflict() {
     let mut bus = bus();
-    assert_eq!(bus.reserve(A, Q, t(0)), Answer { at: t(1), result: Ok(()) });
+    assert_eq!(bus.reserve(A, Q, t(0)), BusAnswer { at: t(1), result: Ok(()) });
     assert_eq!(bus.reserve(A, Q, t(3000)).result, Ok(()));
     assert_eq!(bus.reserve(B, Q, t(3001)).result, Err(ScsiError::Conflict));
     assert_eq!(bus.test(B, Q, t(3001)).result, Err(ScsiError::Conflict));
@@ -32,7 +32,7 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     assert_eq!(bus.holder(Q), None);
     let event = BusHappening::Reset { by: B, dropped: 2 };
     assert_eq!(happened(&mut bus), [event]);
-    assert_eq!(bus.reserve(A, Q, t(3000)), Answer { at: t(12_101), result: Ok(()) });
+    assert_eq!(bus.reserve(A, Q, t(3000)), BusAnswer { at: t(12_101), result: Ok(()) });
     assert_eq!(bus.reset(B, ResetScope::Target(Q), t(20_000)).at, t(27_000));
     assert_eq!((bus.holder(Q), bus.holder(D)), (None, None));
     let _ = bus.reserve(A, Q, t(30_000));

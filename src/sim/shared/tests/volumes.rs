@@ -50,14 +50,14 @@ fn the_matrix_of_skip_chkdsk_and_conditional_mount() {
         match ends {
             Ok(check) => {
                 assert_eq!(mounted.map(|mounted| mounted.check), Ok(check), "{case}");
-                assert_eq!(bus.phase(A, Q, mount.at), Phase::Online, "{case}");
+                assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Online, "{case}");
                 let dismount = bus.dismount(A, Q, t(60_000));
                 assert_eq!(dismount.result, Ok(()), "{case}");
                 assert_eq!(bus.needs_check(Q, dismount.at), dirty, "{case}: a check nobody ran");
             }
             Err(status) => {
                 assert_eq!(mounted, Err(MountError::CheckFailed(status)), "{case}");
-                assert_eq!(bus.phase(A, Q, mount.at), Phase::Offline, "{case}");
+                assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Offline, "{case}");
                 assert_eq!(bus.needs_check(Q, mount.at), dirty, "{case}");
             }
         }
@@ -93,13 +93,16 @@ fn phases_follow_each_other_in_time() {
     let _ = bus.reserve(A, Q, t(0));
     let mount = bus.mount(A, Q, MountRule::default(), t(0));
     let phases = [0, 500, 501, 45_500].map(|at| bus.phase(A, Q, t(at)));
-    assert_eq!(phases, [Phase::Mounting, Phase::Mounting, Phase::Checking, Phase::Checking]);
-    assert_eq!(bus.phase(A, Q, mount.at), Phase::Mounted);
+    assert_eq!(
+        phases,
+        [MountPhase::Mounting, MountPhase::Mounting, MountPhase::Checking, MountPhase::Checking]
+    );
+    assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Mounted);
     assert_eq!(bus.mounted(A, Q, t(45_500)), Err(MountError::NotYet));
     assert_eq!(bus.read(A, Q, "x", mount.at).result, Err(FileError::NotMounted), "not online");
     let mounted = Mounted { check: Some(Chkdsk::Clean), dirty: false };
     assert_eq!(bus.mounted(A, Q, mount.at), Ok(mounted));
-    assert_eq!(bus.phase(B, Q, mount.at), Phase::Offline);
+    assert_eq!(bus.phase(B, Q, mount.at), MountPhase::Offline);
 }
 
 #[test]
