@@ -82,8 +82,8 @@ impl<T> Outbox<T> {
     }
 }
 
-/// An empty outbox between two uses. It is taken out while its owner acts on the outputs; that moves a pointer
-/// and no more.
+/// An empty outbox between two uses. It is taken out while its owner acts on the outputs; that moves a
+/// pointer and no more.
 #[derive(Debug)]
 pub struct SpareOutbox<T>(Option<Box<Outbox<T>>>);
 
@@ -117,4 +117,18 @@ pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
         first = first.min(at.unwrap_or(SimTime::MAX));
     }
     (first != SimTime::MAX).then_some(first)
+}
+
+/// What a piece of work is, as far as its cost goes.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[repr(u8)]
+pub enum CpuWork {
+    /// Registration or refresh.
+    Registration,
+    /// Release, challenge answer and whatever else changes names.
+    Release,
+    /// Name query or node status.
+    Query,
+    /// A piece of a replication stream.
+    Replication,
 }

@@ -16,7 +16,7 @@ mod visible;
 
 pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
-pub use machine::{ByteRange, Machine, Now, Outbox, SpareOutbox, earliest};
+pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::prefetch;
 pub(crate) use profile::profile;
 pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};

@@ -10,6 +10,8 @@ mod exports;
 mod faults;
 mod judge;
 mod measuring;
+#[cfg(test)]
+mod packet_tests;
 mod pool;
 mod probes;
 mod run;

@@ -21,9 +21,10 @@ mod own_names;
 pub mod wins_keys;
 pub mod world;
 
-use crate::base::{Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest};
+use crate::base::{
+    CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest,
+};
 use crate::nbt::{NbtClient, NbtInput, NbtOutput};
-use crate::sim::cpu::CpuWork;
 use crate::wins::{
     Admission, BackupReason, BurstGate, Observation, RecordState, StoreOp, StreamId, WinsInput,
     WinsOutput, WinsServer,

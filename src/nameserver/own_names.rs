@@ -10,8 +10,8 @@
 //! Only the first question is looked at, in its usual place, and nothing is decoded for the thousands of
 //! requests about other names.
 
+use crate::base::CpuWork;
 use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
-use crate::sim::cpu::CpuWork;
 use crate::wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NBSTAT, compose, peek,
     peek_is_of_member, peek_name,

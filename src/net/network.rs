@@ -256,7 +256,8 @@ impl Network {
     /// later work too, without channels of their own.
     pub fn start<S: Scheduler>(&mut self, sched: &mut S) {
         self.started = true;
-        for medium in self.media.iter_mut().filter(|m| m.has_fixed_delay()) {
+        // The loopback is seldom used, and each channel makes the choice among all of them longer.
+        for medium in self.media[1..].iter_mut().filter(|m| m.has_fixed_delay()) {
             let delay = medium.config.delay.0;
             let channel = self.channels.entry(delay).or_insert_with(|| sched.new_channel(delay));
             medium.channel = Some(*channel);
@@ -386,7 +387,7 @@ impl Network {
     }
 
     /// A packet that was delivered and not yet released.
-    #[inline]
+    #[inline(always)]
     pub fn packet(&self, handle: PacketHandle) -> PacketView<'_> {
         PacketView {
             header: self.packets.header(handle.0),

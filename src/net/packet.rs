@@ -272,7 +272,7 @@ impl Packets {
     }
 
     /// A hash of headers and payload, for the digest.
-    #[inline]
+    #[inline(always)]
     pub(super) fn content(&self, index: u32) -> u64 {
         let slot = &self.slots[index as usize];
         slot.hash_headers().wrapping_add(match slot.spill {

@@ -6,22 +6,9 @@
 //! its queue full is dropped silently, as WINS does above 25,000 waiting registrations (Q154410), and the
 //! client's retry comes 1.5 s later.
 
+pub use crate::base::CpuWork;
 use crate::base::SimDuration;
 use std::collections::VecDeque;
-
-/// What a piece of work is, as far as its cost goes.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[repr(u8)]
-pub enum CpuWork {
-    /// Registration or refresh.
-    Registration,
-    /// Release, challenge answer and whatever else changes names.
-    Release,
-    /// Name query or node status.
-    Query,
-    /// A piece of a replication stream.
-    Replication,
-}
 
 /// Service times and limits.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

@@ -45,8 +45,8 @@ impl Desk<'_> {
 }
 
 impl World {
-    /// Lets the TCP of a host act, if it has one. Segments leave at once; what services have to know they learn
-    /// when the one at work is done.
+    /// Lets the TCP of a host act, if it has one. Segments leave at once; what services have to know they
+    /// learn when the one at work is done.
     pub(super) fn at_streams<R: Default>(
         &mut self,
         h: usize,

@@ -229,7 +229,7 @@ pub(super) mod first_level {
         let Some(plain) = bytes.first_chunk::<PLAIN_LEN>().filter(|p| p[0] == LETTERS as u8) else {
             return Err(flaw_of_start(bytes));
         };
-        let pairs = plain[1..=LETTERS].as_chunks().0;
+        let pairs = plain[1..].as_chunks().0;
         let (mut raw, mut all) = ([0; 16], 0);
         for (i, byte) in raw.iter_mut().enumerate() {
             let halves = u16::from_le_bytes(pairs[i]).wrapping_sub(ZERO);

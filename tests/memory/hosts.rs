@@ -106,8 +106,8 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 #[test]
 fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let _turn = alone();
-    // What goes with the server's memory and disk was the server's. All the rest counts for the host, its part
-    // of the plan and of the measures too.
+    // What goes with the server's memory and disk was the server's. All the rest counts for the host, its
+    // part of the plan and of the measures too.
     let text =
         |hosts| leased(hosts) + "[[fault]]\nat = \"22:00\"\nlasts = \"10min\"\nwipe = \"first\"\n";
     assert_eq!(figure(&run(&text(20)), "dhcp.leases"), 20.0);

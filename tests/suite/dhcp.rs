@@ -368,7 +368,8 @@ fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
 #[test]
 fn events_of_clients_and_servers_can_be_asked_for() {
     let events = [(1003, "pc"), (1006, "pc"), (1008, "pc"), (1011, "dhcp"), (1020, "dhcp")];
-    let mut text = SITES.replace("\"3h\"", "\"20min\"")
+    // Full scopes are reported when the server cleans up.
+    let mut text = SITES.replace("\"1h\"", "\"8d\"")
         + "[host.pc]\non = \"north\"\nprofile = \"w2k\"\nboot = \"2min\"\ndhcp = true\n";
     for (id, host) in events {
         text += &format!("[[expect]]\nreach = \"{id}\"\n");

@@ -152,7 +152,11 @@ const BANNED: [Ban; 12] = [
             ("serve/opening.rs", "waits for it"),
         ],
     },
-    Ban { word: "thread_local", why: "state outside the world", allowed: &[] },
+    Ban {
+        word: "thread_local",
+        why: "state outside the world",
+        allowed: &[("wire/name_service/codec.rs", "counts for a test, and is in no other build")],
+    },
     Ban {
         word: "unsafe",
         why: "nothing here is worth it without a benchmark",

@@ -48,6 +48,7 @@ impl Acting<'_, '_> {
 }
 
 impl Effects for Acting<'_, '_> {
+    #[inline]
     fn scratch(&mut self) -> &mut Scratch {
         self.desk.shared()
     }

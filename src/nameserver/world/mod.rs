@@ -8,8 +8,6 @@ mod acting;
 mod asked;
 mod ports;
 pub(crate) mod scenario;
-#[cfg(test)]
-mod tests;
 mod wins;
 
 pub use asked::{install_clustered_wins, install_names};

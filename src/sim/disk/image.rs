@@ -92,8 +92,8 @@ impl FileImage {
         }
     }
 
-    /// Writes within the file, and returns what stood there. A database writes whole pages, which change places
-    /// without a copy.
+    /// Writes within the file, and returns what stood there. A database writes whole pages, which change
+    /// places without a copy.
     pub(super) fn exchange(&mut self, offset: u64, new: &Arc<[u8]>) -> Arc<[u8]> {
         if new.len() == PAGE_BYTES
             && (offset as usize).is_multiple_of(PAGE_BYTES)

@@ -12,6 +12,9 @@ use crate::base::{ChannelId, Event, SimDuration};
 /// How far behind the head of a channel events are announced as upcoming.
 const AHEAD: u32 = 8;
 
+/// What so few events need stays in the cache: announcing them costs more than it saves.
+const CACHED: usize = 2048;
+
 /// Time and id: what orders events.
 type OrderKey = (u64, u64);
 
@@ -122,7 +125,9 @@ impl Channels {
         if queue.tail != 0 {
             let next = chunks.get(queue.head);
             key = (next.time.0, next.id.0);
-            if let Some(upcoming) = chunks.peek_ahead(queue.head, queue.tail, AHEAD) {
+            if self.events > CACHED
+                && let Some(upcoming) = chunks.peek_ahead(queue.head, queue.tail, AHEAD)
+            {
                 touch(upcoming);
             }
         }

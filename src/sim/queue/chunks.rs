@@ -35,7 +35,7 @@ impl Chunks {
     /// The event at a place.
     #[inline(always)]
     pub fn get(&self, place: u32) -> &Event {
-        &self.chunks[(place >> BITS) as usize][(place & LOW) as usize]
+        &self.chunks.as_flattened()[place as usize]
     }
 
     /// Adds an event to a bag. Whether the bag was empty before can be seen from `*bag == 0`.
@@ -156,7 +156,7 @@ impl Chunks {
     /// read back in vectors, which stalls.
     #[inline(always)]
     fn put(&mut self, place: u32, event: Event) {
-        let room = &mut self.chunks[(place >> BITS) as usize][(place & LOW) as usize];
+        let room = &mut self.chunks.as_flattened_mut()[place as usize];
         room.time = event.time;
         room.id = event.id;
         room.target = event.target;

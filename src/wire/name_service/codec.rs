@@ -48,18 +48,16 @@ impl<'a> NamePacket<'a> {
         #[cfg(test)]
         DECODED.set(DECODED.get() + 1);
         let mut reader = ByteReader::<DecodeError>::new(bytes);
-        let [i0, i1, f0, f1, counts @ ..] = reader.array::<HEADER_LEN>()?;
-        let counts = counts.as_chunks().0;
-        let count = |i: usize| u16::from_be_bytes(counts[i]);
-        if count(0) | count(1) | count(2) | count(3) > 1 {
+        let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);
+        let count = |i: u32| (counts >> (48 - 16 * i)) as u16;
+        if counts & !0x0001_0001_0001_0001 != 0 {
             return Err(DecodeError::Counts(count(0), count(1), count(2), count(3)));
         }
-        let flags = Flags(u16::from_be_bytes([f0, f1]));
-        if flags.is_response() && flags.rcode() != Rcode::Ok && counts == [[0; 2]; 4] {
-            return Ok(reader.refusal(u16::from_be_bytes([i0, i1]), flags));
+        if flags.is_response() && flags.rcode() != Rcode::Ok && counts == 0 {
+            return Ok(reader.refusal(id, flags));
         }
         Ok(NamePacket {
-            id: u16::from_be_bytes([i0, i1]),
+            id,
             flags,
             question: if count(0) == 1 { Some(reader.question()?) } else { None },
             answer: if count(1) == 1 { Some(reader.record()?) } else { None },

@@ -1,6 +1,6 @@
 //! What a packet costs, by counts: it enters the world once a hop, and whom it concerns decodes it once.
 
-use crate::explore::{RunOptions, TraceLine, run};
+use super::{RunOptions, TraceLine, run};
 use crate::net::NETWORK_EVENT;
 use crate::wire::name_service::DECODED;
 use std::sync::Arc;
