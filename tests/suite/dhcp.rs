@@ -356,7 +356,7 @@ fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
     let text = SITES.replace("address = \"10.1.0.3\"\n", both).replace("\"3h\"", "\"10min\"")
         + "[host.\"desk-{1..20}\"]\non = \"south\"\nboot = \"1min\"\ndhcp = true\n";
     let served = |text: &str| crate::lab::events(text, 1, &["processor"]).len();
-    let stops = format!("{text}[[step]]\nat = \"65s\"\nstop_wins = \"dhcp\"\n");
+    let stops = format!("{text}[[step]]\nat = \"2min\"\nstop_wins = \"dhcp\"\n");
     let waited = figure(&run(&text), "dhcp.address_time");
     assert!(waited > 20.0, "{waited} s");
     assert_eq!(
