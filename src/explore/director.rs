@@ -2,8 +2,7 @@
 //! stands with each of them.
 //!
 //! Each fault, each workload and the operator are actors with lanes and streams of their own. What a host
-//! does of itself (its next look-up, its next outage) is an event of that host, drawn from a stream of its
-//! own.
+//! does of itself (its next look-up, its next outage) is an event of that host, drawn from its own stream.
 
 use super::timeline::Timeline;
 use crate::base::{ActorId, Event, ManyStreams, Scheduler, SimTime, Streams};

@@ -4,11 +4,11 @@ use super::damage::{Damages, labels};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::lookups::{Lookup, LookupResult, Lookups};
 use crate::measure::losses::Losses;
-use crate::measure::{Heading, Readings, Watcher, faults, network};
+use crate::measure::{Heading, Readings, Watcher, catalogue, faults, network};
 use crate::net::MediumCounters;
 use crate::protocols::protocols;
 use crate::scenario::{Occurrence, Plan};
-use crate::sim::{Happening, What};
+use crate::sim::{Happening, LogEntry, What};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -23,7 +23,8 @@ pub(super) struct Measuring {
     pub(super) damage: Damages,
     /// Whether each host is on; `None` if it never was.
     pub(super) on: Vec<Option<bool>>,
-    logged: BTreeMap<u16, u64>,
+    /// By number: how many entries, and one of each meaning.
+    logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
     pub(super) watchers: Vec<Box<dyn Watcher>>,
 }
 
@@ -50,7 +51,13 @@ impl Measuring {
                 self.on[host as usize] = Some(false);
                 self.losses.client_down(host, happening.at);
             }
-            What::Logged(entry) => *self.logged.entry(entry.id).or_default() += 1,
+            What::Logged(entry) => {
+                let (count, meanings) = self.logged.entry(entry.id).or_default();
+                *count += 1;
+                if meanings.iter().all(|known| known.words != entry.words) {
+                    meanings.push(entry);
+                }
+            }
             _ => {}
         }
         self.watchers.iter_mut().filter_map(|watcher| watcher.happened(happening)).for_each(note);
@@ -85,10 +92,12 @@ impl Measuring {
             out.under(Heading::Names).extend(self.losses.measures(end, stale));
         }
         self.of_faults(end, occurrences, net.sent, &mut out);
-        let all = out.under(Heading::Network);
-        for (id, n) in &self.logged {
-            all.push(network::EVENTS.count(&[&id.to_string()], *n as f64));
+        for (&id, (count, meanings)) in &self.logged {
+            let measure = network::EVENTS.count(&[&id.to_string()], *count as f64);
+            out.labels.insert(measure.name.clone(), catalogue::event_in_words(id.into(), meanings));
+            out.under(Heading::Events).push(measure);
         }
+        let all = out.under(Heading::Network);
         all.push(network::PACKETS.count(&[], net.sent as f64));
         all.push(network::BYTES.count(&[], net.bytes as f64));
         all.push(network::DROPPED.count(&[], net.dropped_total() as f64));

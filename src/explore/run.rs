@@ -199,7 +199,7 @@ fn run_observed<O: Observer>(
     watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);
     let occurrences = &director.occurrences;
-    let Readings { measures, mut series, histograms } =
+    let Readings { measures, labels, mut series, histograms } =
         watch.measuring.end(end, occurrences, &world.net.totals());
     let measures: Vec<_> = measures.into_values().flatten().collect();
     watch.probes.charts(&mut series);
@@ -223,6 +223,7 @@ fn run_observed<O: Observer>(
         ends_early: end < planned,
         expectations,
         measures,
+        labels,
         series,
         histograms,
         faults,

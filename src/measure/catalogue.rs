@@ -2,7 +2,7 @@
 
 use super::Heading;
 use super::definition::{Definition, slug};
-use crate::protocols::protocols;
+use crate::protocols::{Protocol, protocols};
 use crate::sim::{LOST_DELAYED_WRITE, LogEntry};
 
 /// Those that belong to no protocol.
@@ -67,17 +67,18 @@ pub fn captions() -> impl Iterator<Item = &'static Caption> {
     FIRST_CHARTS.iter().chain(others).chain(protocols().flat_map(|it| it.watching.charts))
 }
 
-/// Every entry that some machine here can write to its event log, by number. A few numbers mean two things.
-pub fn events() -> Vec<LogEntry> {
-    let brought = protocols().flat_map(|protocol| (protocol.watching.events)());
+/// Every entry that machines of these protocols can write to an event log, by number. A few numbers mean two
+/// things.
+pub(crate) fn events(of: impl Fn(&Protocol) -> bool) -> Vec<LogEntry> {
+    let brought = protocols().filter(|one| of(one)).flat_map(|one| (one.watching.events)());
     let mut all: Vec<LogEntry> = brought.chain([LOST_DELAYED_WRITE]).collect();
     all.sort_by_key(|entry| entry.id);
     all
 }
 
-/// An event with what it says, if anything here logs it: `event 4224 (the database failed)`.
-pub fn event_in_words(id: u32) -> String {
-    let all = events().into_iter().filter(|entry| u32::from(entry.id) == id);
+/// An event with what it says, if it is among these: `event 4224 (the database failed)`.
+pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
+    let all = among.iter().filter(|entry| u32::from(entry.id) == id);
     match all.map(|entry| entry.words).collect::<Vec<_>>().join(", or ") {
         words if words.is_empty() => format!("event {id}"),
         words => format!("event {id} ({words})"),
@@ -122,7 +123,9 @@ mod tests {
 
     #[test]
     fn every_event_that_can_be_logged_has_a_sentence() {
-        for LogEntry { id, words, .. } in events() {
+        let all = events(|_| true);
+        let event_in_words = |id| event_in_words(id, &all);
+        for &LogEntry { id, words, .. } in &all {
             assert!(words.len() > 10 && event_in_words(id.into()).contains(words), "{id}");
         }
         for id in [26, 1024, 4224, 4319, 4320, 7023] {

@@ -2,6 +2,7 @@
 
 use crate::base::{SimDuration, SimTime};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Everything a finished run has to say.
 #[derive(Clone, Default, Debug)]
@@ -30,6 +31,8 @@ pub struct RunResult {
     pub expectations: Vec<ExpectationResult>,
     /// Distributions and counts, in a fixed order.
     pub measures: Vec<Measure>,
+    /// What people call those of them whose names say too little: numbers of events.
+    pub labels: BTreeMap<String, String>,
     /// What the charts draw.
     pub series: Vec<Series>,
     /// What the charts draw as distributions.

@@ -32,8 +32,12 @@ pub enum Heading {
     Failover,
     /// What clients did.
     Clients,
-    /// What servers did.
+    /// What servers did, all together.
     Servers,
+    /// What was logged.
+    Events,
+    /// What each server did.
+    EachServer,
     /// Packets and addresses.
     Network,
 }
@@ -43,6 +47,8 @@ pub enum Heading {
 pub struct Readings {
     /// The measures.
     pub measures: BTreeMap<Heading, Vec<Measure>>,
+    /// See [`super::RunResult::labels`].
+    pub labels: BTreeMap<String, String>,
     /// What charts draw over time.
     pub series: Vec<Series>,
     /// What they draw as distributions.

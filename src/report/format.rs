@@ -39,7 +39,7 @@ pub(super) fn date(days: u64) -> String {
 /// entry of the event log says what it means: `event 4224 (the database failed)`.
 pub(super) fn words(name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        return catalogue::event_in_words(id);
+        return catalogue::event_in_words(id, &catalogue::events(|_| true));
     }
     name.replace(['.', '_', '-'], " ")
 }
@@ -55,6 +55,11 @@ pub(super) fn called(name: &str) -> String {
         true => words(name),
         false => format!("{}: {}", whose.join(", "), words(what)),
     }
+}
+
+/// The same in one run, which knows what its events meant.
+pub(super) fn called_in(result: &RunResult, name: &str) -> String {
+    result.labels.get(name).cloned().unwrap_or_else(|| called(name))
 }
 
 /// The text for HTML and XML, with everything that could be markup escaped.

@@ -3,7 +3,7 @@
 
 use super::Chart;
 use super::command::again;
-use super::format::{called, clock, date, duration, escape, grouped, so_many, title_of, value};
+use super::format::{called_in, clock, date, duration, escape, grouped, so_many, title_of, value};
 use super::html::{Html, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::{self, fault_figures};
@@ -66,7 +66,9 @@ fn measures(page: &mut Html, result: &RunResult) {
         return;
     }
     page.heading("Measures");
-    let row = |m: &Measure| [td("", called(&m.name)), cells(m).map(|cell| td("n", cell)).concat()];
+    let row = |m: &Measure| {
+        [td("", called_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
+    };
     let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
     page.table(&head, result.measures.iter().map(row));
 }

@@ -5,7 +5,7 @@
 //! characters, so it reads the same in a pipe, a file and a test.
 
 use super::command::again;
-use super::format::{called, clock, duration, seconds_per, title_of, value};
+use super::format::{called_in, clock, duration, seconds_per, title_of, value};
 use super::timeline::{self, fault_figures};
 use crate::base::visible;
 use crate::measure::{FaultSpan, Measure, RunResult, Verdict};
@@ -269,7 +269,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let shown = &rows[..rows.len().min(ROWS_MAX)];
     let (single, spread): (Vec<&Measure>, Vec<&Measure>) =
         shown.iter().copied().partition(|m| is_single(m));
-    let longest = shown.iter().map(|m| columns(&called(&m.name))).max().unwrap_or(0);
+    let longest = shown.iter().map(|m| columns(&called_in(result, &m.name))).max().unwrap_or(0);
     let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
     if !single.is_empty() {
         heading(out, "numbers", style);
@@ -280,16 +280,25 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
         let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
         let name_column = beside(name_column, column + 2, style);
         for (m, figure) in single.iter().zip(&figures) {
-            out.push_str(&format!("  {}  {figure:>column$}\n", name_cell(&m.name, name_column)));
+            out.push_str(&format!(
+                "  {}  {figure:>column$}\n",
+                name_cell(result, &m.name, name_column)
+            ));
         }
     }
     if !spread.is_empty() {
-        distributions(out, &spread, name_column, style);
+        distributions(out, result, &spread, name_column, style);
     }
     more(out, rows.len(), ROWS_MAX, " in the files of --out");
 }
 
-fn distributions(out: &mut String, rows: &[&Measure], name_column: usize, style: Style) {
+fn distributions(
+    out: &mut String,
+    result: &RunResult,
+    rows: &[&Measure],
+    name_column: usize,
+    style: Style,
+) {
     let mut table = vec![["median", "p90", "p99", "max", "of"].map(String::from)];
     table.extend(rows.iter().map(|m| {
         let [p50, p90, p99, max] = [m.p50, m.p90, m.p99, m.max].map(|v| value(v, &m.unit));
@@ -307,7 +316,7 @@ fn distributions(out: &mut String, rows: &[&Measure], name_column: usize, style:
     for (i, row) in table.iter().enumerate() {
         let mut line = match i {
             0 => format!("{:1$}", "distributions", name_column + 2),
-            _ => format!("  {}", name_cell(&rows[i - 1].name, name_column)),
+            _ => format!("  {}", name_cell(result, &rows[i - 1].name, name_column)),
         };
         for &(column, wide) in &shown {
             line.push_str(&format!("  {:>wide$}", row[column]));
@@ -326,8 +335,8 @@ fn beside(names: usize, figures: usize, style: Style) -> usize {
 }
 
 /// The name padded to its column; a longer one takes a line of its own.
-fn name_cell(name: &str, column: usize) -> String {
-    let name = called(&one_line(name));
+fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
+    let name = called_in(result, &one_line(name));
     if columns(&name) > column {
         format!("{name}\n  {:column$}", "")
     } else {

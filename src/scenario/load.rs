@@ -194,7 +194,8 @@ fn read_named(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
+/// A file, a pipe or a device, unless more than so much comes of it.
+pub(crate) fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
     let meta = std::fs::metadata(path).map_err(|e| e.to_string())?;
     if meta.len() > bytes_max {
         return Err(format!("{} bytes, more than {bytes_max}", meta.len()));

@@ -54,6 +54,7 @@ pub(crate) use fault::{Fault, off_already};
 pub use fault::{FaultPlan, FaultSchedule};
 pub use installed::{Installed, InstalledPlan};
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
+pub(crate) use load::{NAMED_BYTES_MAX, read_bytes};
 pub use load::{SweepPlan, load, load_file, load_sweep};
 pub(crate) use lower::{Build, in_capitals};
 pub(crate) use occurrence::{Occurrence, Undo};

@@ -45,6 +45,11 @@ pub trait Setup: Sync {
     /// Reads its part of the file, as far as that is due.
     fn read(&self, build: &mut Build<'_>, pass: ReadPass) {}
 
+    /// Whether anything of a plan may speak it.
+    fn is_in(&self, plan: &Plan) -> bool {
+        true
+    }
+
     /// Sets of hosts that it has words for, as messages list them: `domain NAME`.
     fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
         &[]

@@ -5,6 +5,7 @@ use super::options::{LiveOptions, ServeError};
 use super::record::Recorder;
 use super::restore::{restore, sync_names};
 use super::store_file::{StoreFile, journal_path};
+use crate::scenario::{NAMED_BYTES_MAX, read_bytes};
 use crate::wins::{
     Core, LmhostsRemark, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
     imported, lmhosts_remarks, parse_lmhosts,
@@ -145,7 +146,7 @@ pub(super) fn wait_for(
 pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError> {
     let read = |file: &PathBuf| {
         let wrong = |why: String| ServeError::Statics(file.clone(), why);
-        let text = std::fs::read(file).map_err(|error| wrong(error.to_string()))?;
+        let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
         let (_, skips) = parse_lmhosts(&text).map_err(|error| wrong(error.to_string()))?;
         for skip in skips.iter().take(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {skip}; the line is left out", file.display());

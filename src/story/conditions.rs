@@ -35,7 +35,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 None => all(),
             };
             let on = build.words().hosts(&hosts);
-            let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id));
+            let here = catalogue::events(|of| of.setup.is_none_or(|it| it.is_in(&build.plan)));
+            let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id, &here));
             Some(Condition::new(says, hosts.clone(), How::Event(hosts, id)))
         },
     ),
@@ -107,7 +108,7 @@ static SERVICE_RUNS: Spec = spec(
 /// Complains of a number that stands for nothing any machine here writes: whatever is expected of it is
 /// empty.
 fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
-    let all = catalogue::events();
+    let all = catalogue::events(|_| true);
     if all.iter().any(|known| u32::from(known.id) == id) {
         return;
     }

@@ -236,3 +236,27 @@ fn legends_count_the_values_and_not_the_points() {
     let written = if whole > 0 { format!("{whole},{rest:03}") } else { rest.to_string() };
     assert!(chart.svg().contains(&format!("({written} values)")), "not {written}");
 }
+
+#[test]
+fn a_name_that_is_released_and_back_within_a_second_was_not_lost() {
+    // A clock that jumps releases the server's own name for a second, and a desk's for twelve hours.
+    let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
+    assert_eq!(figure(&result, "loss.lost_registrations"), 1.0);
+}
+
+#[test]
+fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
+    let text = include_str!("../../scenarios/kb/Q197047.toml");
+    let meant = "event 1006 (the cluster service had to stop)";
+    assert_eq!(run(text).labels["events.1006"], meant);
+    let plan = load("figures", text, &[], &|_| Err("no file".into())).expect("it is shipped");
+    assert!(format!("{:?}", plan.expects).contains(meant));
+}
+
+#[test]
+fn events_stand_before_the_counters_of_each_server_where_a_summary_is_cut() {
+    let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
+    let first =
+        |start| result.measures.iter().position(|m| m.name.starts_with(start)).expect(start);
+    assert!(first("events.") < first("server."));
+}

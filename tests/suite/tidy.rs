@@ -503,6 +503,16 @@ fn banned_words_stay_where_they_are_allowed() {
 }
 
 #[test]
+fn dhcp_is_its_folder_and_one_line() {
+    let others = files(&["src"], &[".rs"])
+        .into_iter()
+        .filter(|path| !shown(path, "src").starts_with("dhcp"));
+    let lines = others.flat_map(|path| without_tests(&path));
+    let naming: Vec<String> = lines.filter(|line| line.contains("crate::dhcp")).collect();
+    assert_eq!(naming, ["    &crate::dhcp::world::DHCP,"]);
+}
+
+#[test]
 fn what_measures_never_looks_into_the_world() {
     let mut measuring = 0;
     for path in files(&["src"], &[".rs"]) {

@@ -27,6 +27,10 @@ const RESTART_AFTER: SimDuration = SimDuration::from_secs(60);
 pub(super) struct ClusterSetup;
 
 impl Setup for ClusterSetup {
+    fn is_in(&self, plan: &Plan) -> bool {
+        !plan.clusters().is_empty()
+    }
+
     fn keys(&self) -> &'static [Brought] {
         grammar::KEYS
     }

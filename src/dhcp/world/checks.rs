@@ -241,6 +241,10 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {
+    fn is_in(&self, plan: &Plan) -> bool {
+        facts::<Asks>(plan).next().is_some() || Serves::of(plan).next().is_some()
+    }
+
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let why = "a DHCP server has the scopes of its scenario; the values are kept";
         // In a cluster, checkpoints carry them from node to node.

@@ -97,9 +97,9 @@ impl Build<'_> {
     fn are_there(&self, definition: &Definition, parts: &[&str]) -> bool {
         definition.placeholders().zip(parts).all(|(what, part)| match what {
             "LABEL" => self.faults_called(part).next().is_some(),
-            "ID" => {
-                part.parse::<u16>().is_ok_and(|id| catalogue::events().iter().any(|e| e.id == id))
-            }
+            "ID" => part
+                .parse::<u16>()
+                .is_ok_and(|id| catalogue::events(|_| true).iter().any(|e| e.id == id)),
             "ARTICLE" => values::is_article(part),
             _ => self.parts_for(definition, what, parts[0]).iter().any(|known| known == part),
         })

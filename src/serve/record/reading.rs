@@ -3,6 +3,7 @@
 use super::*;
 use crate::base::{ByteReader, Misread, WallTime};
 use crate::wins::StreamId;
+use std::io::Read;
 use std::net::SocketAddrV4;
 use std::ops::Range;
 
@@ -58,7 +59,12 @@ impl Recording {
     /// # Errors
     /// See [`RecordingError`].
     pub fn read(path: &Path) -> Result<Recording, RecordingError> {
-        let bytes = std::fs::read(path)?;
+        let (mut file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
+        // What is no recording may have no end.
+        (&file).take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
+        if bytes == MAGIC {
+            file.read_to_end(&mut bytes)?;
+        }
         let rest = bytes.strip_prefix(MAGIC).ok_or(RecordingError::Foreign)?;
         match rest.first() {
             Some(&FORMAT) => {}

@@ -142,7 +142,7 @@ impl Watcher for WinsMeasures {
         self.convergence.charts(end, &name_of, out);
         out.under(Heading::Servers).extend(self.counts.measures(&[]));
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
-            out.under(Heading::Servers).extend(counts.measures(&[name]));
+            out.under(Heading::EachServer).extend(counts.measures(&[name]));
             if queue.iter().any(|&(_, waiting)| waiting > 1.0) {
                 out.steps("queue", name, "requests waiting", queue.clone());
             }
