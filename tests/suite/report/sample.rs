@@ -26,6 +26,7 @@ impl Dice {
 pub fn failover() -> RunResult {
     let mut dice = Dice(7);
     RunResult {
+        labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
         title: "WINS primary failover".into(),
         seed: 1,

@@ -246,7 +246,7 @@ fn no_enum_with_a_layout_is_without_samples() {
         text.split("layout!(enum ").skip(1).filter_map(|rest| rest.split([' ', '<']).next());
     let without: Vec<&str> =
         names.filter(|name| !here.contains(&format!("every {name}:"))).collect();
-    assert_eq!(without, ["Body"], "which is shown within its datagrams");
+    assert_eq!(without, ["ClusterBody"], "which is shown within its datagrams");
 }
 
 #[test]
