@@ -1,7 +1,7 @@
 //! Every measure there is: the lists of the modules that record them, and those of the protocols.
 
-use super::Heading;
 use super::definition::{Definition, slug};
+use super::{Caption, Heading, Rank};
 use crate::protocols::{Protocol, protocols};
 use crate::sim::{LOST_DELAYED_WRITE, LogEntry};
 
@@ -22,17 +22,6 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
     lists.into_iter().flat_map(|(_, list)| list.iter().copied())
 }
 
-/// Where measures stand when settings are compared; lower numbers come earlier.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Rank {
-    /// What settings are chosen by.
-    First(u8),
-    /// Whatever has no other rank.
-    Middle,
-    /// Of use to who looks into a machine, not to who compares settings.
-    Detail(u8),
-}
-
 /// The ranks of those that belong to no protocol, by the beginning of their names.
 static RANKS: [(&str, Rank); 8] = [
     ("loss.", Rank::First(10)),
@@ -50,9 +39,6 @@ pub fn rank(name: &str) -> Rank {
     let mut all = RANKS.iter().chain(protocols().flat_map(|protocol| protocol.watching.ranks));
     all.find(|(start, _)| name.starts_with(start)).map_or(Rank::Middle, |(_, rank)| *rank)
 }
-
-/// Name, title and axis text of a chart. A name that ends in `-` is a beginning: the rest ends the title.
-pub type Caption = (&'static str, &'static str, &'static str);
 
 /// The charts that come before all others, in their order.
 pub static FIRST_CHARTS: [Caption; 3] = [

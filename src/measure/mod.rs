@@ -20,4 +20,4 @@ pub use result::{
     By, ExpectationResult, Expected, FaultSpan, Histogram, Measure, NotableEvent, Note, PacketsHit,
     RunResult, Series, Verdict,
 };
-pub use watcher::{Counts, Heading, Readings, Watcher};
+pub use watcher::{Caption, Counts, Heading, Rank, Readings, Watcher};

@@ -42,6 +42,20 @@ pub enum Heading {
     Network,
 }
 
+/// Where measures stand when settings are compared; lower numbers come earlier.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Rank {
+    /// What settings are chosen by.
+    First(u8),
+    /// Whatever has no other rank.
+    Middle,
+    /// Of use to who looks into a machine, not to who compares settings.
+    Detail(u8),
+}
+
+/// Name, title and axis text of a chart. A name that ends in `-` is a beginning: the rest ends the title.
+pub type Caption = (&'static str, &'static str, &'static str);
+
 /// What was measured in a run.
 #[derive(Default, Debug)]
 pub struct Readings {

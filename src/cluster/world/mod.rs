@@ -31,7 +31,7 @@ pub use service::{CLUSTER_KEY, ClusterHost};
 pub use site::{ClusterSite, ClusterSpec};
 
 use crate::measure::Heading;
-use crate::measure::catalogue::Rank;
+use crate::measure::Rank;
 use crate::protocols::Protocol;
 use crate::scenario::grammar::Kind;
 use crate::scenario::{Ruling, Watching};

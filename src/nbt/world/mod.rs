@@ -17,7 +17,7 @@ mod witness;
 pub mod words;
 
 use crate::measure::Heading;
-use crate::measure::catalogue::Rank;
+use crate::measure::Rank;
 use crate::nbt::NameState;
 use crate::protocols::Protocol;
 use crate::scenario::{HostRef, Watching};

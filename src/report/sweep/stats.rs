@@ -1,7 +1,8 @@
 //! Figures over the seeds of a combination.
 
+use crate::measure::Rank;
 use crate::measure::catalogue;
-use crate::measure::catalogue::{Rank, rank};
+use crate::measure::catalogue::rank;
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Figures, Sweep};
 use crate::report::format::{called, grouped, quantile, so_many};

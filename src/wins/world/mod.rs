@@ -15,7 +15,7 @@ mod witness;
 pub(crate) mod words;
 
 use crate::measure::Heading;
-use crate::measure::catalogue::Rank;
+use crate::measure::Rank;
 use crate::protocols::Protocol;
 use crate::scenario::Watching;
 
