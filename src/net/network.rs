@@ -257,7 +257,8 @@ impl Network {
     pub fn start<S: Scheduler>(&mut self, sched: &mut S) {
         self.started = true;
         // The loopback is seldom used, and each channel makes the choice among all of them longer.
-        for medium in self.media[1..].iter_mut().filter(|m| m.has_fixed_delay()) {
+        let media = (0..).zip(&mut self.media);
+        for (_, medium) in media.filter(|(i, m)| *i != LOOPBACK && m.has_fixed_delay()) {
             let delay = medium.config.delay.0;
             let channel = self.channels.entry(delay).or_insert_with(|| sched.new_channel(delay));
             medium.channel = Some(*channel);

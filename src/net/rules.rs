@@ -123,6 +123,8 @@ struct RuleEntry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rules {
     entries: Vec<RuleEntry>,
+    /// Rules not known to be over. Nothing walks `entries`, which grow with every occurrence of a fault.
+    unfinished: Vec<u32>,
     /// Rules alive now.
     alive: Vec<u32>,
     /// When `alive` must be looked at again.
@@ -172,6 +174,7 @@ impl SideMembers {
 impl Rules {
     pub(super) fn add(&mut self, rule: Rule, streams: Streams) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
+        self.unfinished.push(self.entries.len() as u32);
         self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), stream });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
@@ -202,11 +205,13 @@ impl Rules {
     fn refresh(&mut self, now: SimTime) {
         self.alive.clear();
         self.next_change = SimTime::MAX;
-        for (i, RuleEntry { rule, .. }) in self.entries.iter().enumerate() {
+        self.unfinished.retain(|&i| now < self.entries[i as usize].rule.end);
+        for &i in &self.unfinished {
+            let rule = &self.entries[i as usize].rule;
             if now < rule.begin {
                 self.next_change = self.next_change.min(rule.begin);
-            } else if now < rule.end {
-                self.alive.push(i as u32);
+            } else {
+                self.alive.push(i);
                 self.next_change = self.next_change.min(rule.end);
             }
         }
@@ -230,7 +235,8 @@ impl Rules {
 
     /// The partition that would stop a packet now.
     pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
-        self.entries.iter().position(|RuleEntry { rule, .. }| {
+        self.unfinished.iter().map(|&i| i as usize).find(|&i| {
+            let rule = &self.entries[i].rule;
             let parts = matches!(rule.effect, RuleEffect::Partition { .. });
             parts && (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
         })
@@ -282,5 +288,29 @@ impl RuleEffect {
             Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rules_that_are_over_are_not_looked_at_again() {
+        let (mut rules, here) = (Rules::default(), SubnetId(0));
+        let packet = RuledPacket {
+            place: FramePlace::Subnet(here),
+            source: (here, ActorId(0)),
+            destination: (Some(here), None),
+        };
+        for n in 0..5 {
+            let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));
+            let effect = RuleEffect::Partition { from, to, both_ways: true };
+            let (begin, end) = (SimTime(n), SimTime::MAX);
+            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, Streams::new(1));
+            assert!(rules.parts(&packet, begin));
+            assert_eq!((rules.unfinished.len(), rules.get(id).1.acted), (1, 1));
+            rules.end(id, SimTime(n + 1));
+        }
     }
 }

@@ -260,7 +260,7 @@ impl Desk<'_> {
     /// Takes an address beside that of an adapter, after an ARP request for it. Who has it and answers keeps
     /// it: then this is `None`. Who has it and cannot answer (it stands still, or is cut off) loses it: the
     /// cables believe the last who spoke. `before` is the place on the network that the address had here
-    /// last. [`Notice::AddressDown`](super::HostNotice::AddressDown) gives it up.
+    /// last. [`HostNotice::AddressDown`](super::HostNotice::AddressDown) gives it up.
     pub fn take_address(
         &mut self,
         adapter: InterfaceId,

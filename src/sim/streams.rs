@@ -56,7 +56,19 @@ impl World {
         let Some(hardware) = &mut self.hosts[h].hardware else { return R::default() };
         let mut out = self.tcp_out.take();
         let done = act(hardware, sched.now(), &mut out);
-        for item in std::mem::take(&mut out.items) {
+        self.after_streams(h, out, sched);
+        done
+    }
+
+    /// Carries out what the TCP of a host has put into the spare outbox, and keeps that with its memory.
+    pub(super) fn after_streams(
+        &mut self,
+        h: usize,
+        mut out: Box<Outbox<StreamOutput>>,
+        sched: &mut Kernel,
+    ) {
+        let mut items = std::mem::take(&mut out.items);
+        for item in items.drain(..) {
             match item {
                 StreamOutput::Segment { header, payload } => {
                     let found = self.net.interface_at(*header.source.ip());
@@ -69,8 +81,8 @@ impl World {
                 }
             }
         }
+        out.items = items;
         self.tcp_out.put_back(out);
-        done
     }
 
     /// The service that is to learn what happened to a stream.

@@ -487,12 +487,10 @@ impl World {
     fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
         if let Some(slot) = slot {
             self.hand_over((h, slot), packet, sched, Service::served);
-        } else {
-            let view = self.net.packet(packet);
-            let (header, bytes) = (view.header, view.payload.to_vec());
-            self.at_streams(h, sched, |at, now, out| {
-                at.tcp.handle_segment(&header, &bytes, now, out)
-            });
+        } else if let Some(hardware) = &mut self.hosts[h].hardware {
+            let (view, mut out) = (self.net.packet(packet), self.tcp_out.take());
+            hardware.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
+            self.after_streams(h, out, sched);
             self.settle(sched);
         }
         self.net.release(packet);
