@@ -8,7 +8,9 @@ use super::command::again;
 use super::format::{called_in, clock, duration, seconds_per, title_of, value};
 use super::timeline::{self, fault_figures};
 use crate::base::visible;
-use crate::measure::{FaultSpan, Measure, RunResult, Verdict};
+use crate::measure::catalogue::{find, rank};
+use crate::measure::definition::Better;
+use crate::measure::{FaultSpan, Measure, Rank, RunResult, Verdict};
 use std::path::PathBuf;
 
 /// Narrower than this no table stays readable, so a narrower terminal breaks the lines itself.
@@ -16,7 +18,7 @@ pub(super) const WIDTH_MIN: usize = 60;
 /// A longer name of an expectation or measure pushes its figures to the next line instead of all columns.
 const NAME_COLUMN_MAX: usize = 44;
 const NAME_COLUMN_MIN: usize = 12;
-/// More numbers than this are in the files; the terminal shows the first and says how many there are.
+/// More numbers than this are in the files; the terminal says how many it leaves out.
 const ROWS_MAX: usize = 24;
 /// More faults than this are in the files.
 const FAULTS_MAX: usize = 12;
@@ -262,11 +264,24 @@ pub(super) fn is_single(m: &Measure) -> bool {
     m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
+/// The rows that there is room for, in their order. Zeros give way first, then details, the last ones first.
+fn most_telling<'a>(rows: &[&'a Measure]) -> Vec<&'a Measure> {
+    let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
+    kept.sort_by_cached_key(|(_, m)| {
+        // No success at all is news.
+        let is_wanted = || find(&m.name).is_some_and(|it| it.better == Better::More);
+        (m.max == 0.0 && !is_wanted(), matches!(rank(&m.name), Rank::Detail(_)))
+    });
+    kept.truncate(ROWS_MAX);
+    kept.sort_by_key(|(place, _)| *place);
+    kept.into_iter().map(|(_, m)| m).collect()
+}
+
 fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let slugs: Vec<String> = result.faults.iter().take(FAULTS_MAX).map(FaultSpan::slug).collect();
     let free = |m: &&Measure| !slugs.iter().any(|s| fault_measure(&m.name, s).is_some());
     let rows: Vec<&Measure> = result.measures.iter().filter(free).collect();
-    let shown = &rows[..rows.len().min(ROWS_MAX)];
+    let shown = most_telling(&rows);
     let (single, spread): (Vec<&Measure>, Vec<&Measure>) =
         shown.iter().copied().partition(|m| is_single(m));
     let longest = shown.iter().map(|m| columns(&called_in(result, &m.name))).max().unwrap_or(0);
@@ -400,4 +415,21 @@ pub(super) fn wrap<'a>(
         }
     }
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn zeros_and_then_details_make_room_and_the_order_stays() {
+        let row = |name, value| find(name).expect("a measure").count(&[], value);
+        let first = [row("lookup.stale", 0.0), row("net.bytes", 9.0), row("lookup.success", 0.0)];
+        let other = row("lookup.count", 1.0);
+        for too_many in 0..3 {
+            let others = std::iter::repeat_n(&other, ROWS_MAX - first.len() + too_many);
+            let rows: Vec<&Measure> = first.iter().chain(others).collect();
+            assert_eq!(most_telling(&rows), rows[too_many..]);
+        }
+    }
 }
