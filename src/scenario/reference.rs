@@ -3,29 +3,33 @@
 
 use super::check::describe;
 use super::grammar::{Key, Kind, Spec};
-use super::language::{EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, tables_of};
+use super::language::{
+    EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
+};
 use super::word::Of;
 use crate::measure::catalogue;
+use crate::measure::definition::slug;
 use crate::protocols::words;
 
 const HEAD: &str = "# Reference\n\n\
     What scenarios are made of: [faults](#faults), [steps](#steps), [workloads](#workloads), \
-    [conditions](#conditions), [probes](#probes), [hosts](#hosts), [routers](#routers) \
-    and [measures](#measures). How they are put together is in \
+    [conditions](#conditions), [probes](#probes), [hosts](#hosts), [routers](#routers), \
+    [tables within these](#tables-within-these) and [measures](#measures). How they are put together is in \
     [`scenarios/README.md`](../scenarios/README.md). This page is written by the program; to refresh it: \
     `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite words::`.\n";
 
 /// The reference, as Markdown.
 pub fn reference() -> String {
-    let mut text = HEAD.to_string();
-    text += &part("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
-    text += &part("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| p.steps);
+    let mut page = ReferencePage { text: HEAD.to_string(), ..ReferencePage::default() };
+    page.part("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
+    page.part("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| p.steps);
     let workloads = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
-    text += &part(workloads, &WORKLOAD, |p| p.workloads);
-    text += &part("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| p.conditions);
-    text += &part("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| p.probes);
-    text += &part("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| p.hosts);
-    text += &part("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| p.routers);
+    page.part(workloads, &WORKLOAD, |p| p.workloads);
+    page.part("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| p.conditions);
+    page.part("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| p.probes);
+    page.part("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| p.hosts);
+    page.part("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| p.routers);
+    let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\
              | measure | unit | what it says |\n|---|---|---|\n";
     for measure in catalogue::all() {
@@ -35,32 +39,58 @@ pub fn reference() -> String {
     text
 }
 
-/// All words of one kind, after the keys that stand beside each of them.
-fn part<T>(title: &str, entry: &Spec, of: Of<T>) -> String {
-    let (name, what) = title.split_once(": ").unwrap_or((title, ""));
-    let mut text =
-        format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
-    let is_word = |key: &&Key| words(of).any(|word| word.key.name == key.name);
-    entry.all_keys().filter(|key| !is_word(key)).for_each(|key| text += &line(key));
-    for word in words(of) {
-        let Key { name, kind, doc, .. } = &word.key;
-        text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.story);
-        if !matches!(kind, Kind::Table(_)) {
-            text += &format!("\nIt takes {}.\n", describe(kind));
-        }
-        for table in tables_of(kind) {
-            text += &format!("\nKeys of {}:\n\n", table.what);
-            table.all_keys().for_each(|key| text += &line(key));
-        }
-    }
-    text
+/// The page so far.
+#[derive(Default)]
+struct ReferencePage {
+    text: String,
+    /// Tables within the keys that were listed.
+    inner: Vec<&'static Spec>,
 }
 
-fn line(key: &Key) -> String {
-    let must = if key.required { " (must be there)" } else { "" };
-    let words = match key.kind {
-        Kind::Word(words) => format!(" One of: {}.", words.join(", ")),
-        _ => String::new(),
-    };
-    format!("- `{}`{must}: {}{words}\n", key.name, key.doc)
+impl ReferencePage {
+    /// All words of one kind, after the keys that stand beside each of them.
+    fn part<T>(&mut self, title: &str, entry: &Spec, of: Of<T>) {
+        let (name, what) = title.split_once(": ").unwrap_or((title, ""));
+        self.text +=
+            &format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
+        let is_word = |key: &&Key| words(of).any(|word| word.key.name == key.name);
+        entry.all_keys().filter(|key| !is_word(key)).for_each(|key| self.line(key));
+        for word in words(of) {
+            let Key { name, kind, doc, .. } = &word.key;
+            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.story);
+            if !matches!(kind, Kind::Table(_)) {
+                self.text += &format!("\nIt takes {}.\n", describe(kind));
+            }
+            for table in tables_of(kind) {
+                self.text += &format!("\nKeys of {}:\n\n", table.what);
+                table.all_keys().for_each(|key| self.line(key));
+            }
+        }
+    }
+
+    fn line(&mut self, key: &Key) {
+        let must = if key.required { " (must be there)" } else { "" };
+        let mut within = Vec::new();
+        // Entries that belong together have the words of their part, which are there already.
+        if key.name != EACH_OF {
+            add_tables(&key.kind, &mut within);
+            add_tables(&key.kind, &mut self.inner);
+        }
+        let more = match (&key.kind, within.first()) {
+            (Kind::Word(words), _) => format!(" One of: {}.", words.join(", ")),
+            (_, Some(table)) => format!(" See [{}](#keys-of-{}).", table.what, slug(table.what)),
+            _ => String::new(),
+        };
+        self.text += &format!("- `{}`{must}: {}{more}\n", key.name, key.doc);
+    }
+
+    /// The text, and behind it each table once that its keys lead to.
+    fn with_inner_tables(mut self) -> String {
+        self.text += "\n## Tables within these\n";
+        for table in self.inner.clone() {
+            self.text += &format!("\n### Keys of {}\n\n", table.what);
+            table.all_keys().for_each(|key| self.line(key));
+        }
+        self.text
+    }
 }

@@ -50,3 +50,17 @@ fn the_reference_is_current() {
     let known = std::fs::read_to_string(PAGE).unwrap_or_default();
     assert!(known == text, "{PAGE} is old: {REFRESH}=1 cargo test --test suite words::");
 }
+
+#[test]
+fn keys_that_hold_tables_lead_to_the_keys_of_those() {
+    let text = reference();
+    for key in ["scopes", "nbt", "wins", "clock", "cpu", "disk"] {
+        let mut lines = text.lines().filter(|line| line.starts_with(&format!("- `{key}`")));
+        assert!(lines.any(|line| line.contains("](#keys-of-")), "{key}");
+    }
+    for link in text.split("](#").skip(1).filter_map(|rest| rest.split(')').next()) {
+        let headings = text.lines().filter_map(|line| line.split_once("## "));
+        let found = headings.filter(|(_, title)| title.to_lowercase().replace(' ', "-") == link);
+        assert_eq!(found.count(), 1, "{link}");
+    }
+}

@@ -14,7 +14,7 @@ pub use super::grammar::{Choice, Key, Kind, Spec};
 pub use expects::EXPECT;
 pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
 pub use story::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
-pub use words::{Lead, lead, meanings, tables_of};
+pub use words::{Lead, add_tables, lead, meanings, tables_of};
 
 use super::grammar::{key, must, spec};
 use crate::protocols::brought;

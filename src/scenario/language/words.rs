@@ -179,20 +179,22 @@ pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
 
 /// Every table of the language once, the scenario first.
 pub fn all_tables() -> Vec<&'static Spec> {
-    fn add(kind: &'static Kind, all: &mut Vec<&'static Spec>) {
-        match kind {
-            Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
-                all.push(spec);
-                spec.all_keys().for_each(|key| add(&key.kind, all));
-            }
-            Kind::List(item) | Kind::Named(_, item) => add(item, all),
-            Kind::Either(kinds) => kinds.iter().for_each(|kind| add(kind, all)),
-            _ => {}
-        }
-    }
     let mut all = vec![&SCENARIO];
-    SCENARIO.all_keys().for_each(|key| add(&key.kind, &mut all));
+    SCENARIO.all_keys().for_each(|key| add_tables(&key.kind, &mut all));
     all
+}
+
+/// Adds the tables within a kind, however deep, that are not among `all` yet.
+pub fn add_tables(kind: &Kind, all: &mut Vec<&'static Spec>) {
+    match kind {
+        Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
+            all.push(spec);
+            spec.all_keys().for_each(|key| add_tables(&key.kind, all));
+        }
+        Kind::List(item) | Kind::Named(_, item) => add_tables(item, all),
+        Kind::Either(kinds) => kinds.iter().for_each(|kind| add_tables(kind, all)),
+        _ => {}
+    }
 }
 
 #[cfg(test)]
