@@ -636,3 +636,10 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
         }
     }
 }
+
+// cluster rule: checkpoint/name-length
+#[test]
+fn restores_wear_a_hive_out_until_service_pack_4() {
+    let profiles = [ClusterProfile::nt40(3), ClusterProfile::nt40(4), ClusterProfile::w2k(0)];
+    assert_eq!(profiles.map(|profile| profile.storage_lost_max().is_some()), [true, false, false]);
+}

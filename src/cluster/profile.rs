@@ -5,6 +5,8 @@
 //! sources disagree, or the value is not published, the field says which value was taken.
 
 use crate::base::{SimDuration, profile};
+use crate::registry::STORAGE_LOST_MAX;
+use crate::wire::cluster::errors;
 
 /// A release of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -207,7 +209,7 @@ profile! {
     /// off by DisableGroupPreferredOwnerRandomization). Here: by a hash of cluster, group and its moves.
     random_owner_on_node_failure: bool = from(W2k3, 0);
     /// The Windows error of requests about a group that is moving.
-    moving_error: u32 = if from(W2k3, 0) { 5908 } else { 5012 };
+    moving_error: u32 = if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
     /// A monitor that dies leaves no entry in the event log (Q242386, before SP6).
     monitor_death_silent: bool = !from(Nt40, 6);
 
@@ -247,6 +249,17 @@ pub struct Planted {
 }
 
 impl ClusterProfile {
+    /// When Windows starts a cluster service again that ended by itself: after a minute, as setup configures
+    /// the service control manager from Windows 2000 on.
+    pub fn service_restarts_after(&self) -> Option<SimDuration> {
+        (self.version > ClusterVersion::Nt40).then_some(SimDuration::from_secs(60))
+    }
+
+    /// What a hive can lose to restores over names of another length; mended with NT 4.0 SP4 (Q189061).
+    pub fn storage_lost_max(&self) -> Option<u64> {
+        ((self.version, self.service_pack) < (ClusterVersion::Nt40, 4)).then_some(STORAGE_LOST_MAX)
+    }
+
     /// Windows NT 4.0 Enterprise Edition with this service pack, 3 to 6.
     pub fn nt40(service_pack: u8) -> ClusterProfile {
         ClusterProfile::new(ClusterVersion::Nt40, service_pack)

@@ -8,7 +8,7 @@ use winstorm::measure::{By, ExpectationResult, RunResult, Verdict};
 use winstorm::scenario::{load, load_file};
 
 /// Two nodes of NT 4.0 with one service, whose key is `Software\Inventory` with `Limit` = 1.
-const BASE: &str = r#"
+pub const BASE: &str = r#"
 title = "two nodes and a service"
 duration = "40min"
 subnet.office = "10.1.0.0/24"
@@ -61,6 +61,12 @@ fn set(at: &str, on: &str, limit: u32) -> String {
         at,
         &format!("set_registry = {{ on = \"{on}\", {KEY}, value = \"Limit\", data = {limit} }}"),
     )
+}
+
+/// The second at which the story says this for the last time.
+pub fn last_told(result: &RunResult, what: &str) -> f64 {
+    let last = result.notable.iter().rfind(|moment| moment.what.contains(what));
+    last.unwrap_or_else(|| panic!("no `{what}` in\n{}", story(result))).at.as_secs_f64()
 }
 
 fn story(result: &RunResult) -> String {
@@ -386,7 +392,9 @@ fn a_dirty_volume_is_checked_by_who_takes_it() {
     let checked = |result: &RunResult| story(result).contains("volume checked: chkdsk ends with");
     assert!(!checked(&run_with(&moves)));
     let result = run_with(&(moves + dirty));
-    assert!(checked(&result), "{}", story(&result));
+    let order = ["owns Cluster Group", "volume checked", "Cluster Group is online"];
+    let [owned, check_ended, online] = order.map(|what| last_told(&result, what));
+    assert!(owned + 30.0 < check_ended && check_ended < online, "{}", story(&result));
 }
 
 #[test]

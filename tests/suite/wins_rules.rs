@@ -178,7 +178,8 @@ fn listing(
 ) -> String {
     let mut text = format!(
         "# What shows which rule of {}\n\n\
-         Written by the test `wins_rules` from `{}` and the comments above the tests.\n{}\n",
+         Written by the test `wins_rules` from `{}` and the comments above the tests.\n\
+         `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
         book.of, book.rules, book.legend
     );
     let mut topic = "";

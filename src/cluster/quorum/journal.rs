@@ -20,7 +20,7 @@ use crate::wire::cluster::errors;
 use std::collections::VecDeque;
 
 /// Path of the log.
-pub(super) const LOG: &str = r"MSCS\quolog.log";
+pub const LOG: &str = r"MSCS\quolog.log";
 
 /// Path whose presence makes the log invalid.
 pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";

@@ -31,9 +31,10 @@ use crate::cluster::{
     Database, DbChange, DiskId, FileOperation, FilePlace, FileResult, NetworkId, NetworkRole,
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
-use crate::wire::cluster::{QuorumFileOperation, Wire, errors};
+use crate::wire::cluster::{QuorumFileOperation, encode_list, errors};
 use arbitration::{Arbitration, Manner};
 use files::{Files, For};
+pub(super) use journal::LOG;
 use journal::{QuorumJournal, Writing};
 use opening::{Opening, OpeningStage};
 use volume::{QuorumVolume, TICKETS_MAX};
@@ -336,7 +337,8 @@ impl Quorum {
         database: &Database,
         step: &mut Turn<'_>,
     ) {
-        let body = changes.to_vec().to_bytes();
+        let mut body = Vec::new();
+        encode_list(changes, &mut body);
         let is_here = self.journal.is_open() || self.opening.is_some();
         let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if is_here && !is_off && !self.is_closed {

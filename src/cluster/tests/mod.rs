@@ -31,7 +31,16 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     lab.writes = false;
     let owner = lab.online_at(3)[0];
     lab.set(owner, &key_of(1), 777);
+    let before = lab.storage.files.clone();
     lab.run(secs(2));
+    // Files on a node's own disk have its number before their path.
+    let written = lab.storage.files.iter().filter(|(path, now)| before.get(*path) != Some(now));
+    let paths: Vec<_> = written.map(|(path, _)| path).collect();
+    assert!(
+        matches!(paths[..], [one] if one.starts_with(r"mscs\") && one.ends_with(".cpt")),
+        "{paths:?}"
+    );
+    assert_ne!(lab.get(1 - owner, &key_of(1)), Some(777), "the other node is not told");
     lab.control(owner, Control::MoveGroup { group: GroupId(1), to: None });
     lab.run(secs(30));
     assert_eq!((lab.online_at(3), lab.get(1 - owner, &key_of(1))), (vec![1 - owner], Some(777)));

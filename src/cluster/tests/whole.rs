@@ -66,7 +66,7 @@ pub struct AroundNodes {
     pub writes: bool,
     values: u32,
     requests: u32,
-    storage: Storage,
+    pub storage: Storage,
 }
 
 impl Around for AroundNodes {

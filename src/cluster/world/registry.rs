@@ -4,8 +4,8 @@
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::cluster::database::change_hive;
 use crate::cluster::world::news::{ClusterNews, KeyEvent, key_number};
-use crate::cluster::{ClusterInput, ClusterVersion, RegistryAction, RegistryReply, Ticket};
-use crate::registry::{Caller, Checks, KeyPath, Restore, STORAGE_LOST_MAX, WatchFilter};
+use crate::cluster::{ClusterInput, RegistryAction, RegistryReply, Ticket};
+use crate::registry::{Caller, Checks, KeyPath, Restore, WatchFilter};
 use crate::sim::Desk;
 
 /// The cluster service, as it opens keys and as it is granted rights.
@@ -24,13 +24,10 @@ impl ClusterHost {
                 desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Restore { key, bytes, checked } => {
-                // The leak over names of another length was mended with service pack 4 (Q189061).
-                let profile = &self.spec.config.profile;
-                let leaks = profile.version == ClusterVersion::Nt40 && profile.service_pack < 4;
                 let how = Restore {
                     caller: CALLER,
                     checks: if checked { Checks::All } else { Checks::None },
-                    storage_lost_max: leaks.then_some(STORAGE_LOST_MAX),
+                    storage_lost_max: self.spec.config.profile.storage_lost_max(),
                 };
                 let before = registry.digest(&key);
                 let restored = registry.restore(&key, &bytes, &how).map(|_| ());

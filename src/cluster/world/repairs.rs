@@ -5,6 +5,7 @@ use super::grammar::{SWITCHES, WHICH};
 use super::now::service;
 use super::plan::ClusterRef;
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
+use crate::cluster::quorum;
 use crate::cluster::{ClusterNode, DiskId, ResourceId};
 use crate::registry::KeyPath;
 use crate::scenario::diagnose::{Mistake, nearest};
@@ -276,7 +277,7 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
     let name = &plan.name;
     let (says, find): (String, Find) = match text {
         "quorum-log" => {
-            let log = vec!["MSCS\\quolog.log".to_string()];
+            let log = vec![quorum::LOG.to_string()];
             let find =
                 move |site: &ClusterSite, _: &World| Some((quorum_place(site)?, log.clone()));
             (format!("the quorum log of {name}"), Box::new(find))

@@ -4,7 +4,7 @@ use super::measures::RULES;
 use super::plan::ClusterPlan;
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
 use crate::base::{SimDuration, SimTime};
-use crate::cluster::{ClusterProfile, ClusterVersion};
+use crate::cluster::ClusterProfile;
 use crate::measure::definition::slug;
 use crate::nameserver::world::install_clustered_wins;
 use crate::scenario::document::{Span, text_node};
@@ -18,10 +18,6 @@ use crate::sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskS
 use crate::wins::world::plan::wins_install;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-
-/// When Windows starts a cluster service again that ended by itself: a minute, as setup configures the
-/// service control manager from Windows 2000 on.
-const RESTART_AFTER: SimDuration = SimDuration::from_secs(60);
 
 /// What clusters set up.
 pub(super) struct ClusterSetup;
@@ -103,8 +99,7 @@ impl Setup for ClusterSetup {
                 disks: disks(cluster),
                 switches: cluster.switches,
                 starts_after: cluster.starts_after.ends(),
-                restarts_after: (cluster.config.profile.version > ClusterVersion::Nt40)
-                    .then_some(RESTART_AFTER),
+                restarts_after: cluster.config.profile.service_restarts_after(),
             };
             // Before the cluster, which saves what it finds in registries.
             for (index, (wins, &node)) in

@@ -206,10 +206,15 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
     }
 }
 
+/// Appends the bytes of a list, which are read as a `Vec`.
+pub fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
+    (list.len() as u32).encode(out);
+    list.iter().for_each(|entry| entry.encode(out));
+}
+
 impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
     fn encode(&self, out: &mut Vec<u8>) {
-        (self.len() as u32).encode(out);
-        self.iter().for_each(|entry| entry.encode(out));
+        encode_list(self, out);
     }
     fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
         match reader.u32()? {

@@ -46,7 +46,7 @@ pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileR
 pub use global_update::{Numbered, RepairReport, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{JoinMessage, Snapshot};
-pub use layout::{ClusterReader, ClusterWireError, Decoded, Wire};
+pub use layout::{ClusterReader, ClusterWireError, Decoded, Wire, encode_list};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub use segment::{FRAGMENT_MAX, Segment};
 pub use update::{DbChange, DbData, OwnerChange, Update};

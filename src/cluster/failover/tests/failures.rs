@@ -46,16 +46,18 @@ fn an_idle_cluster_of_a_hundred_resources_waits_for_nothing() {
 fn polls_come_at_whole_intervals_since_the_resource_went_online() {
     // (looks alive, is alive) and the interval at whose next multiple the failure is found.
     for (found, every) in [((false, false), 5), ((true, false), 60)] {
-        let mut lab = two();
-        lab.run(secs(7));
-        let online = lab.nodes[&A].failover.resources[&TOP].online_at;
-        lab.event(A, TOP, health(found.0, found.1));
-        assert_eq!(lab.state(TOP), ResourceState::Online, "nobody has looked yet");
-        lab.run(secs(61));
-        let end = called(&lab, TOP, ResourceCall::Terminate).unwrap();
-        let since = end.since(online).nanos();
-        assert_eq!(since % secs(every).nanos(), 0, "{since} ns after it went online");
-        assert!(lab.all_online());
+        // Two polls in a row: no other interval has both.
+        for poll in [100, 101] {
+            let mut lab = two();
+            let due = lab.nodes[&A].failover.resources[&TOP].online_at + secs(every * poll);
+            let until_just_after_the_last = due.since(lab.now + secs(every - 1));
+            lab.run(until_just_after_the_last);
+            lab.event(A, TOP, health(found.0, found.1));
+            assert_eq!(lab.state(TOP), ResourceState::Online, "nobody has looked yet");
+            lab.run(secs(90));
+            assert_eq!(called(&lab, TOP, ResourceCall::Terminate), Some(due));
+            assert!(lab.all_online());
+        }
     }
     // LooksAlive alone is no failure: IsAlive decides. And what is well again before a poll was never ill.
     let mut lab = two();
@@ -124,7 +126,11 @@ fn what_is_not_restarted_stays_failed_and_what_never_affects_its_group_is_tried_
         lab.calls.iter().filter(online).count()
     };
     assert_eq!(tries(&lab), 1 + 3, "three restarts");
+    let given_up = called(&lab, TOP, ResourceCall::Terminate).unwrap();
+    lab.calls.clear();
     lab.run(SimDuration::from_mins(31));
+    let again = lab.calls.iter().find(|c| c.2 == TOP && c.3 == ResourceCall::Online).unwrap();
+    assert_eq!(again.0.since(given_up).secs(), 3600);
     assert_eq!(lab.state(TOP), ResourceState::Online, "an hour later it is tried again");
 }
 

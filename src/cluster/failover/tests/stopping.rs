@@ -100,11 +100,12 @@ fn fixed_builds_kill_a_service_after_three_seconds() {
         lab.calls.clear();
         lab.stop(A, true);
         lab.run(secs(4));
-        let killed = lab.calls.iter().any(|c| c.2 == TOP && c.3 == ResourceCall::Terminate);
-        assert_eq!(killed, ends);
+        let when = |call| lab.calls.iter().find(|c| c.2 == TOP && c.3 == call).map(|c| c.0);
+        let asked = when(ResourceCall::Offline).expect("it is asked to stop");
+        assert_eq!(when(ResourceCall::Terminate), ends.then_some(asked + secs(3)));
         assert_eq!(lab.nodes[&A].stopped, ends);
         // Its keys are saved as after an orderly end.
-        assert_eq!(lab.notes.iter().any(|n| n.1 == "save 4"), ends || killed);
+        assert_eq!(lab.notes.iter().any(|n| n.1 == "save 4"), ends);
     }
     // Not when only the service of the cluster is stopped.
     let mut lab = cluster(2);

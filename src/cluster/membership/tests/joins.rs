@@ -56,15 +56,17 @@ fn one_network_lost_is_no_node_lost() {
     assert_eq!(lab.regroups, 0);
     let (at, event) = lab.logged(2).last().cloned().expect("an event");
     assert_eq!(event, ClusterEvent::InterfaceLost { node: NodeId(1), network: NetworkId(0) });
-    let after = at.since(began);
-    assert!(after >= millis(1200) && after <= millis(3601), "{after}");
+    // Node 1 beats at multiples of 1.2 s, and node 2 looks half-way between them.
+    let missed = at.nanos() / millis(1200).nanos() - began.nanos() / millis(1200).nanos();
+    assert_eq!((event.id(), missed), (1123, 2));
     // Messages take the other network.
     lab.send(1, 2, b"hello".to_vec());
     lab.run(secs(1));
     assert_eq!(lab.node(2).got.len(), 1);
     lab.cuts.clear();
-    lab.run(secs(2));
+    lab.run(millis(1210));
     let event = lab.logged(2).last().map(|(_, event)| event.clone());
+    assert_eq!(event.as_ref().map(ClusterEvent::id), Some(1122), "with the next heartbeat");
     assert_eq!(
         event,
         Some(ClusterEvent::InterfaceHeard { node: NodeId(1), network: NetworkId(0) })
