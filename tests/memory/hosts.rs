@@ -113,6 +113,8 @@ fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     assert_eq!(figure(&run(&text(20)), "dhcp.leases"), 20.0);
     let [soon, later, own] = cost_of_a_host(text, [1, 21, 23]);
     println!("a host with a lease: {own} bytes, and {} at the server", later - own);
+    let [bare] = cost_of_a_host(idle, [1]);
+    assert!(soon <= bare + 768, "{soon} bytes a host, {bare} without a lease");
     assert!(own <= HOST_BYTES_MAX, "{own} bytes a host");
     assert!((16..=384).contains(&(later - own)), "{later} bytes with the server's, {own} without");
     assert!(later <= soon + 8, "{soon} bytes a host after an hour, {later} after a day");

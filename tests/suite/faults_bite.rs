@@ -1,6 +1,8 @@
 //! Every kind of fault does what only it can do: each is run beside the same scenario without it.
 
-use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed};
+use crate::cluster_says::{BASE as CLUSTER, last_told};
+use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
+use std::collections::BTreeSet;
 use winstorm::measure::RunResult;
 use winstorm::protocols::words;
 
@@ -35,13 +37,48 @@ fn south_is_alone_only_with(fault: &str) {
     assert!(figure(&hit, "lookup.slow") >= 3.0, "each south desk waits once");
 }
 
+/// The keys of faults in shipped scenarios that an expectation depends on: `check --each-entry` takes each
+/// out and wants one to fail. Of a fault that stands for several, that says nothing about any one.
+fn needed_by_scenarios() -> BTreeSet<String> {
+    let mut keys = BTreeSet::new();
+    for path in running_scenarios() {
+        let file: toml::Table = crate::tidy::read(&path).parse().expect("a scenario");
+        let faults = file.get("fault").and_then(toml::Value::as_array).into_iter().flatten();
+        let tables = faults.filter_map(toml::Value::as_table);
+        let needed = tables.filter(|fault| !fault.contains_key("background"));
+        keys.extend(needed.flat_map(|fault| fault.keys().cloned()));
+    }
+    keys
+}
+
 #[test]
-fn every_kind_of_fault_is_tested_here() {
-    let source = include_str!("faults_bite.rs");
-    // Those of programs and clusters come last, and are tested with clusters.
-    let kinds = words(|p| p.faults).map(|word| word.key.name);
-    for kind in kinds.take_while(|kind| *kind != "service_crash") {
-        assert!(source.contains(&format!("{kind} = ")), "no fault `{kind}` in this file");
+fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
+    let (source, needed) = (include_str!("faults_bite.rs"), needed_by_scenarios());
+    let mut kinds: Vec<_> = words(|p| p.faults).map(|word| word.key.name).collect();
+    let is_here = |kind: &str| {
+        ["\\n", "\n", "\""].iter().any(|it| source.contains(&format!("{it}{kind} = ")))
+    };
+    kinds.retain(|kind| !is_here(kind) && !needed.contains(*kind));
+    assert!(kinds.is_empty(), "nothing shows that these bite: {kinds:?}");
+}
+
+/// When the group with the quorum disk is online after a move, without and with a fault.
+fn move_of_the_quorum(fault: &str) -> [f64; 2] {
+    let moves =
+        "[[step]]\nat = \"20min\"\nmove_group = { group = \"cluster-group\", to = \"node-2\" }";
+    let (calm, hit) = without_and_with(&format!("{CLUSTER}{moves}"), fault);
+    [calm, hit].map(|result| last_told(&result, "Cluster Group is online"))
+}
+
+#[test]
+fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
+    for fault in [
+        "at = \"19min\"\ndisk_slow = { disk = \"quorum\", factor = 500 }",
+        "at = \"19min\"\ndirty_volume = \"quorum\"",
+        "at = \"00:20:02.4\"\nbus_reset = \"mars\"",
+    ] {
+        let [calm, hit] = move_of_the_quorum(fault);
+        assert!(hit > calm + 0.1, "{fault}: {hit} s, {calm} s without");
     }
 }
 

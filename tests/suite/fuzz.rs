@@ -193,11 +193,13 @@ fn nothing_breaks_what_must_hold() {
     let seconds = number("WINSTORM_FUZZ_SECONDS");
     println!("fuzzing with seed {seed}");
     let mut failed = Vec::new();
-    for (i, target) in TARGETS.iter().enumerate() {
-        // The server deserves more of the time than a decoder.
-        let share = |seconds| Duration::from_secs(seconds) * if target.script { 7 } else { 1 } / 20;
+    // The server deserves more of the time than a decoder.
+    let weight = |target: &Target| if target.script { 7 } else { 1 };
+    let all: u32 = TARGETS.iter().map(weight).sum();
+    for target in &TARGETS {
+        let share = |seconds| Duration::from_secs(seconds) * weight(target) / all;
         let budget = match seconds {
-            Some(seconds) => Budget::Until(Instant::now() + share(seconds + i as u64 / 7)),
+            Some(seconds) => Budget::Until(Instant::now() + share(seconds)),
             None if target.script => Budget::Inputs(BRIEF_SCRIPTS),
             None => Budget::Inputs(BRIEF),
         };

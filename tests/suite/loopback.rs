@@ -4,11 +4,24 @@
 //! tests do not meet, not even those of another run on the same machine. Waits end when what is waited for
 //! has happened; none is judged by its length.
 
+use crate::lab::{ONE_SERVER, plan};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit, program, wait_for};
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
-use winstorm::wire::name_service::Rcode;
+use std::sync::mpsc::{Sender, channel};
+use winstorm::explore::{RunOptions, run};
+use winstorm::net::{Capture, Frame};
+use winstorm::wire::name_service::{Opcode, Rcode, peek};
+
+/// The answer to a claim on a name that is in use.
+const REFUSED: (Opcode, Rcode) = (Opcode::Registration, Rcode::Active);
+
+/// What an answer says; `None` for a request.
+fn gist(bytes: &[u8]) -> Option<(Opcode, Rcode)> {
+    let (_, flags) = peek(bytes)?;
+    flags.is_response().then(|| (flags.opcode(), flags.rcode()))
+}
 
 #[test]
 fn names_are_registered_answered_and_given_up() {
@@ -29,8 +42,8 @@ fn the_host_answers_for_its_own_names_and_defends_them() {
     let folder = Folder::new();
     let server = Server::start(address(4), &folder, &["--name", "OURSRV", "--workgroup", "HOME"]);
     let client = Client::new(address(5), &server);
+    assert_eq!(gist(&client.first_answer("OURSRV", 0x20)), Some(REFUSED), "no WACK comes first");
     assert_eq!(client.query("OURSRV", 0x20), Some(vec![server.address]));
-    assert_eq!(client.register("OURSRV", 0x20), Rcode::Active);
     assert_eq!(client.refresh("OURSRV", 0x20), Rcode::Active);
     assert_eq!(client.release("OURSRV", 0x20), Rcode::Active);
     assert_eq!(client.query("OURSRV", 0x20), Some(vec![server.address]));
@@ -38,6 +51,27 @@ fn the_host_answers_for_its_own_names_and_defends_them() {
     for own in ["OURSRV<00>", "OURSRV<20>", "HOME<00>"] {
         assert!(names.iter().any(|name| name == own), "{own} is missing: {names:?}");
     }
+}
+
+#[test]
+fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
+    struct Answers(Sender<Option<(Opcode, Rcode)>>);
+    impl Capture for Answers {
+        fn frame(&mut self, frame: &Frame<'_>) {
+            self.0.send(gist(frame.payload)).expect("the test listens");
+        }
+    }
+    let objections = |name: &str| {
+        let claim = format!("claim = {{ host = \"desk\", server = \"wins\", name = \"{name}\" }}");
+        let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
+        let (tell, told) = channel();
+        let options = RunOptions { capture: Some(Box::new(Answers(tell))), ..Default::default() };
+        run("laboratory", &plan, options).expect("a world");
+        let answers = told.try_iter().flatten();
+        answers.filter(|said| said.0 == Opcode::Wack || said.1 != Rcode::Ok).collect::<Vec<_>>()
+    };
+    assert_eq!(objections("wins"), [REFUSED]);
+    assert_eq!(objections("ghost"), [(Opcode::Wack, Rcode::Ok), REFUSED], "others are asked first");
 }
 
 // rule: challenge/source-port

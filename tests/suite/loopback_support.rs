@@ -280,6 +280,14 @@ impl Client {
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
+    /// The very first datagram that a registration brings, be it a WACK.
+    pub fn first_answer(&self, base: &str, suffix: u8) -> Vec<u8> {
+        self.send(&self.claim(base, suffix, compose::registration).1);
+        let mut buffer = [0; 2048];
+        let length = (0..TRIES).find_map(|_| self.socket.recv(&mut buffer).ok());
+        buffer[..length.expect("an answer")].to_vec()
+    }
+
     pub fn refresh(&self, base: &str, suffix: u8) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::refresh);
         self.ask(id, &request, |packet| packet.flags.rcode())

@@ -332,14 +332,14 @@ fn words_in(line: &str) -> Vec<String> {
     text.split_whitespace().map(str::to_string).collect()
 }
 
-/// Methods that protocols alone define, on types of `scenario`: who calls one needs no import for it.
+/// Methods that protocols alone define, on types of `scenario` and `sim`: who calls one needs no import.
 fn methods_of_protocols() -> BTreeSet<String> {
     let (mut brought, mut others) = (BTreeSet::new(), BTreeSet::new());
     for path in files(&["src"], &[".rs"]) {
         let (in_world, mut extends) = (module_of(&shown(&path, "src")) == "world", false);
         for line in without_tests(&path) {
             if line.starts_with("impl") || line == "}" {
-                let types = ["Plan", "WorldPlan", "Build", "Words", "Stage"];
+                let types = ["Plan", "WorldPlan", "Build", "Words", "Stage", "World", "Host"];
                 extends = types.iter().any(|name| has_word(&line, name));
             }
             let name = line.split_once("fn ").and_then(|(_, rest)| rest.split(['(', '<']).next());
@@ -359,6 +359,7 @@ fn what_all_protocols_share_names_none_of_them() {
     names.extend(ORDER.iter().filter(|module| root().join(format!("src/{module}/world")).is_dir()));
     let methods = methods_of_protocols();
     assert!(names.contains(&"wins") && methods.contains(".nbt_of("), "the check reads nothing");
+    assert!(methods.contains(".stop_service("), "nor what protocols add to a world");
     assert_eq!(
         words_in("own_wins: crate::nbt::ClusterRef").join(" "),
         "own wins crate nbt cluster ref"

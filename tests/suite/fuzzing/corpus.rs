@@ -144,3 +144,8 @@ pub fn scripts() -> Vec<Vec<u8>> {
     assert_eq!(Op::PowerCut as u8 + 1, OPERATIONS);
     seeds
 }
+
+/// Every kind of message between nodes.
+pub fn cluster() -> Vec<Vec<u8>> {
+    crate::wire_golden::cluster::all().into_iter().map(|sample| sample.bytes).collect()
+}

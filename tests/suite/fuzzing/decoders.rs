@@ -2,6 +2,7 @@
 
 use super::Features;
 use winstorm::wins::{MEMBERS_MAX, NameRecord, parse_lmhosts};
+use winstorm::wire::cluster::{self, Wire};
 use winstorm::wire::discovery::{ADDRESSES_MAX, Announcement};
 use winstorm::wire::name_service::{NamePacket, peek};
 use winstorm::wire::replication::{FrameReader, Message, PACKET_LEN_MAX};
@@ -137,4 +138,25 @@ pub fn discovery(data: &[u8], features: &mut Features) {
         }
         Err(error) => features.shape(42, &error),
     }
+}
+
+/// A datagram between nodes of a cluster, or any of the messages that its segments carry.
+pub fn cluster(data: &[u8], features: &mut Features) {
+    fn read<'a, T: Wire<'a> + std::fmt::Debug>(kind: u8, data: &'a [u8], features: &mut Features) {
+        match T::decode(data) {
+            Ok(value) => {
+                assert_eq!(value.to_bytes(), data, "{value:?} encodes to the same bytes");
+                features.reach(kind, super::shape_of(&value, 10));
+            }
+            Err(error) => features.variant(kind, &error),
+        }
+    }
+    read::<cluster::Packet>(1, data, features);
+    read::<cluster::JoinMessage>(2, data, features);
+    read::<cluster::UpdateMessage>(3, data, features);
+    read::<cluster::Update>(4, data, features);
+    read::<cluster::FailoverMessage>(5, data, features);
+    read::<cluster::OwnerTable>(6, data, features);
+    read::<cluster::FileMessage>(7, data, features);
+    read::<cluster::CheckpointMessage>(8, data, features);
 }

@@ -6,6 +6,7 @@
 
 pub mod corpus;
 pub mod decoders;
+pub mod dhcp;
 pub mod mutate;
 pub mod server;
 
@@ -59,7 +60,7 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: [Target; 7] = [
+pub const TARGETS: [Target; 10] = [
     Target {
         name: "name_service",
         run: decoders::name_service,
@@ -85,6 +86,9 @@ pub const TARGETS: [Target; 7] = [
         seeds: corpus::announcements,
         script: false,
     },
+    Target { name: "cluster", run: decoders::cluster, seeds: corpus::cluster, script: false },
+    Target { name: "dhcp", run: dhcp::message, seeds: dhcp::seeds, script: false },
+    Target { name: "dhcp_machines", run: dhcp::machines, seeds: dhcp::seeds, script: false },
     Target { name: "server", run: server::run, seeds: corpus::scripts, script: true },
     Target { name: "server_w2k3", run: server::run_w2k3, seeds: corpus::scripts, script: true },
 ];

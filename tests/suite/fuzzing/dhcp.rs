@@ -1,0 +1,116 @@
+//! DHCP: the decoder, and a server, a client and a relay that hear any bytes at each point of a conversation.
+
+use super::Features;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm::base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
+use winstorm::dhcp::*;
+
+const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
+const POOL: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 100), Ipv4Addr::new(10, 0, 0, 101)];
+/// Enough for a lease and its renewal.
+const ROUNDS: u8 = 16;
+
+/// The messages of an undisturbed conversation, each also as every other type.
+pub fn seeds() -> Vec<Vec<u8>> {
+    let said = converse(None, &mut Features::default());
+    let acks = said.iter().filter(|message| message.kind == MessageType::Ack).count();
+    assert!(acks >= 2, "a lease is given and renewed");
+    let all_types = |message: DhcpMessage| {
+        (1..=8u8).map(move |kind| bytes_of(&DhcpMessage { kind: kind.into(), ..message.clone() }))
+    };
+    said.into_iter().flat_map(all_types).collect()
+}
+
+fn bytes_of(message: &DhcpMessage) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    assert_eq!(message.encode(1 << 20, &mut bytes), 0, "no option is left out");
+    bytes
+}
+
+/// Padding and pieces of options are not kept: what decodes is written as the same message, in other bytes.
+pub fn message(data: &[u8], features: &mut Features) {
+    match DhcpMessage::decode(data) {
+        Ok(message) => {
+            features.variant(1, &message.kind);
+            features.size(2, data.len());
+            assert_eq!(DhcpMessage::decode(&bytes_of(&message)), Ok(message));
+        }
+        Err(error) => features.shape(3, &error),
+    }
+}
+
+/// Nobody panics or sends what cannot be read, and the server leases nothing outside its range.
+pub fn machines(data: &[u8], features: &mut Features) {
+    // Any change of the bytes chooses the round anew.
+    let round = data.iter().fold(0, |sum, byte| sum ^ byte) % ROUNDS;
+    converse(Some((round, data)), features);
+}
+
+fn server(now: Now) -> DhcpServer {
+    let profile = DhcpProfile::w2k();
+    let subnet = ScopeSubnet::new(Ipv4Addr::new(10, 0, 0, 0), 24);
+    let scopes = vec![ScopeConfig::new(subnet, AddressRange::new(POOL[0], POOL[1]), &profile)];
+    let config = DhcpConfig { profile, options: Options::default(), scopes };
+    DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes")
+}
+
+/// What client and server say. All hear in each round what was said in the last, in one round a stranger's
+/// bytes before that; where nobody speaks, time goes on.
+fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpMessage> {
+    let mut now = Now { time: SimTime::ZERO, wall: WallTime(1 << 60) };
+    let mut server = server(now);
+    let mut relay =
+        RelayAgent::new(RelayConfig { secs_min: 0, ..RelayConfig::new(vec![SERVER]) }, vec![RELAY]);
+    let (profile, chance) = (Arc::new(ClientProfile::w2k()), RestingStream::new("desk"));
+    let mut client = DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"DESK", Streams::new(1), chance);
+    let (mut asked, mut answered, mut relayed) =
+        (Outbox::default(), Outbox::default(), Outbox::default());
+    client.handle(ClientInput::Start { remembered: None }, now, &mut asked);
+    let read = |bytes: &[u8]| DhcpMessage::decode(bytes).expect("machines send what can be read");
+    let mut said = Vec::new();
+    for round in 0..ROUNDS {
+        let (of_client, of_server) = (std::mem::take(&mut asked), std::mem::take(&mut answered));
+        let mut heard = Vec::new();
+        for output in &of_client.items {
+            features.variant(round, output);
+            if let ClientOutput::Send { to, bytes, .. } = output {
+                heard.push((to.is_broadcast(), of_client.bytes(*bytes)));
+            }
+        }
+        for output in &of_server.items {
+            match *output {
+                ServerOutput::Send { bytes, .. } => heard.push((false, of_server.bytes(bytes))),
+                ServerOutput::Write { ticket, .. } | ServerOutput::Replace { ticket, .. } => {
+                    server.handle(ServerInput::Durable { ticket }, now, &mut answered);
+                }
+                _ => features.shape(round, output),
+            }
+        }
+        said.extend(heard.iter().map(|(_, bytes)| read(bytes)));
+        if let Some((_, bytes)) = stranger.filter(|(when, _)| *when == round) {
+            heard.splice(..0, [(true, bytes), (false, bytes)]);
+        }
+        if heard.is_empty() && answered.items.is_empty() {
+            let time = client.next_deadline().unwrap_or(now.time).max(now.time);
+            now = Now { time, wall: now.wall + time.since(now.time) };
+            server.on_deadline(now, &mut answered);
+            client.on_deadline(now, &mut asked);
+        }
+        for (broadcast, bytes) in heard {
+            server.handle(
+                ServerInput::Datagram { interface: SERVER, broadcast, bytes },
+                now,
+                &mut answered,
+            );
+            client.handle(ClientInput::Datagram { bytes }, now, &mut asked);
+            relay.handle(RelayInput { interface: RELAY, bytes }, now, &mut relayed);
+        }
+        assert!(server.leases().all(|(address, _)| POOL.contains(&address)));
+    }
+    for &RelayOutput::Send { bytes, .. } in &relayed.items {
+        features.reach(ROUNDS, read(relayed.bytes(bytes)).hops.into());
+    }
+    said
+}
