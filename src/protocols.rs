@@ -1,5 +1,5 @@
-//! The list of protocols: what each of them says to the rest stands in its folder `world`, and is read from
-//! here alone.
+//! The list of protocols: what each of them says to the rest stands in its folder `world`, and shared code
+//! reads it from here alone.
 
 use crate::cluster::world::{CLUSTER, REPAIRS};
 use crate::nbt::world::NBT;

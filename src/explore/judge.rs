@@ -235,12 +235,15 @@ impl Judge {
 }
 
 /// What made a condition true or false, in words.
-fn cause(happening: &Happening<'_>, View { plan, witnesses, .. }: &View<'_>) -> String {
+fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'_>) -> String {
     let me = HostRef(happening.host.0);
     let host = plan.hosts[me.index()].name.as_str();
     match happening.what {
         What::Up => format!("{host} is up"),
         What::Down(how) => format!("{host} {}", how.words()),
+        What::Moved if world.host(me.id()).address().is_unspecified() => {
+            format!("{host} has lost its address")
+        }
         What::Moved => format!("{host} has another address"),
         What::Program { program, runs } => {
             let programs = &plan.group_of(me).programs;

@@ -77,9 +77,10 @@ impl Desk<'_> {
         self.world.hosts[self.h].system.as_mut().map(|system| &mut system.hives.registry)
     }
 
-    /// The service has changed the registry.
+    /// The service has changed the registry: the others hear of it as soon as it is done.
     pub fn registry_changed(&mut self) {
         self.world.note_registry(self.h, self.sched);
+        self.world.pending.push_back((self.h, PendingNews::Registry(self.slot)));
     }
 
     /// From now on the service keeps this hive itself: it has no file among those of the system.

@@ -44,6 +44,8 @@ pub(super) enum PendingNews {
     Notice(usize, HostNotice),
     /// The service at this place has given its host another address, or taken it away.
     Address(usize),
+    /// The service in this slot has changed the registry.
+    Registry(usize),
     /// A service that was told to stop has stopped.
     Stopped,
     /// Something happened to a stream.
@@ -266,6 +268,13 @@ impl World {
                         self.call(h, slot, sched, |service, desk| service.notice(&notice, desk));
                     }
                     self.system_hears(h, &notice, sched);
+                }
+                PendingNews::Registry(by) => {
+                    for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != by) {
+                        self.call(h, slot, sched, |service, desk| {
+                            service.registry_changed(None, desk)
+                        });
+                    }
                 }
                 PendingNews::Address(by) => self.address_changed(h, by, sched),
                 PendingNews::Stopped => self.stop_next(h, sched),

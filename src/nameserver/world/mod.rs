@@ -407,6 +407,8 @@ impl Service for Names {
                 let to = self.netbt().and_then(NbtClient::current_server);
                 if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
                     desk.tell_news(NbtNews::ServerSwitched { from, to });
+                } else if from != to {
+                    desk.tell_news(NbtNews::HasServer(to.is_some()));
                 }
             }
             HostNotice::Run(ref name, Some(ref place)) if self.is_called(name) => {

@@ -144,7 +144,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
             };
             let concerns = |what: &What| {
-                let turns = matches!(what.news(), Some(NbtNews::ServerSwitched { .. }));
+                let turns = matches!(
+                    what.news(),
+                    Some(NbtNews::ServerSwitched { .. } | NbtNews::HasServer(_))
+                );
                 turns || matches!(what, What::Moved | What::Up | What::Down(_))
             };
             let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
@@ -352,7 +355,7 @@ fn lacks_names(host: HostRef, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
     let there = view.world.host(host.id());
     let Some(nbt) = there.nbt().filter(|_| there.is_up()) else {
-        let why = if there.is_up() { "has no address" } else { "is not up" };
+        let why = if there.is_up() { "has no address of its subnet" } else { "is not up" };
         return format!("{name} {why}");
     };
     let open = |state| !matches!(state, NameState::Registered { .. });

@@ -36,13 +36,18 @@ pub(crate) fn domains(plan: &WorldPlan) -> Vec<Cells> {
 /// How a host's client is set up, line by line; what is changed in it comes behind `whose`.
 pub(crate) fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String> {
     match words.plan.nbt_of(host) {
-        Some(nbt) => [client(words, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect(),
+        Some(nbt) => {
+            [client(words, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
+        }
         None => vec!["without NetBIOS over TCP/IP".to_string()],
     }
 }
 
-fn client(words: &Words<'_>, nbt: &NbtPlan) -> String {
+fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
+    if nbt.plain.node_type.is_none() && words.plan.hosts[host.index()].address.is_unspecified() {
+        text.push_str(" unless its lease says otherwise");
+    }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
     let servers =
         Vec::from_iter(all.map(|(at, host)| host.map_or(at.to_string(), |h| words.server(h))));

@@ -58,7 +58,10 @@ impl Watcher for ClientMeasures {
             NbtNews::Name(_, NameState::Registered { .. }) => &NAMES_REGISTERED,
             NbtNews::Name(_, NameState::Conflict) => &NAMES_IN_CONFLICT,
             NbtNews::ServerSwitched { .. } => &SERVER_SWITCHES,
-            NbtNews::Name(..) | NbtNews::Asks(..) | NbtNews::Resolved { .. } => return None,
+            NbtNews::Name(..)
+            | NbtNews::HasServer(_)
+            | NbtNews::Asks(..)
+            | NbtNews::Resolved { .. } => return None,
         };
         self.counts.add(counted, 1);
         None

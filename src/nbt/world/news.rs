@@ -29,6 +29,8 @@ pub enum NbtNews {
     },
     /// A local name has this state from now on.
     Name(NetbiosName, NameState),
+    /// The client has a name server after none, or none any more.
+    HasServer(bool),
     /// The client uses another name server.
     ServerSwitched {
         /// The server until now.

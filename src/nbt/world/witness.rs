@@ -83,6 +83,8 @@ impl Witness for NbtWitness {
                 };
                 format!("{name} {is} by {host}")
             }
+            NbtNews::HasServer(true) => format!("{host} is given a server"),
+            NbtNews::HasServer(false) => format!("{host} has no server any more"),
             NbtNews::ServerSwitched { to, .. } => format!("{host} turns to the server {to}"),
             NbtNews::Asks(..) | NbtNews::Resolved { .. } => return None,
         })
@@ -125,6 +127,9 @@ impl NbtWitness {
                 self.look_at(&name, world, out);
             }
             NbtNews::Name(_, NameState::Registering) => {}
+            NbtNews::HasServer(_) => {
+                self.held.names_of(host).iter().for_each(|name| self.look_at(name, world, out));
+            }
             NbtNews::ServerSwitched { from, .. } => out.detected(&|hit| {
                 let server = self.plan.server_on(hit).map(|one| self.plan.server_address(one));
                 world.host(hit.id()).address() == from || server == Some(from)
@@ -136,8 +141,8 @@ impl NbtWitness {
     fn look_at(&self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {
-            let nbt = self.plan.nbt_of(*host);
-            nbt.is_some_and(|nbt| !nbt.server_addresses.is_empty())
+            // Not by the plan: a lease may have brought its servers.
+            world.host(host.id()).nbt().is_some_and(|nbt| nbt.current_server().is_some())
         });
         let known = holder.is_none_or(|holder| {
             let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
