@@ -387,3 +387,115 @@ fn events_of_clients_and_servers_can_be_asked_for() {
         assert_eq!(logged.collect::<Vec<_>>(), wanted, "{cause}");
     }
 }
+
+const CLUSTERED: &str = include_str!("../../scenarios/dhcp/on-a-cluster.toml");
+const LAPTOP: &str =
+    "[host.laptop]\non = \"north\"\nprofile = \"w2k\"\nboot = \"1min\"\ndhcp = true\n";
+
+fn step(at: &str, what: &str) -> String {
+    format!("[[step]]\nat = \"{at}\"\n{what}\n")
+}
+
+fn carried(at: &str, to: &str) -> String {
+    step(at, &format!("roam = {{ host = \"laptop\", to = \"{to}\" }}"))
+}
+
+#[test]
+fn a_host_that_is_carried_away_asleep_gets_an_address_and_its_names_when_it_wakes() {
+    let sleeps = "[[fault]]\nat = \"5min\"\nlasts = \"10min\"\npause = \"laptop\"\n";
+    let more = carried("10min", "south") + &known_as("LAPTOP", "10.2.0.50", "15min");
+    let result = run(&format!("{SITES}{LAPTOP}{sleeps}{more}"));
+    assert!(holds(&result, "LAPTOP is 10.2.0.50"));
+    assert_eq!(figure(&result, "client.names_in_conflict"), 0.0);
+}
+
+#[test]
+fn a_host_that_does_not_notice_a_move_counts_as_without_until_it_is_back() {
+    let text = SITES.replace("\"1h\"", "\"3d\"")
+        + &LAPTOP.replace("w2k", "nt40")
+        + &carried("10min", "south");
+    let without = |text: &str| figure(&run(text), "dhcp.hosts_without_address");
+    assert_eq!([without(&text), without(&(text.clone() + &carried("1h", "north")))], [1.0, 0.0]);
+}
+
+#[test]
+fn leases_and_changed_options_follow_a_clustered_server() {
+    // cluster rule: Q174956/w2k-dhcp
+    let text = CLUSTERED.replace("clustered = true", "clustered = true\nlease = \"20min\"")
+        + "[host.wins]\non = \"office\"\nwins = {}\n[[expect]]\nalways = \"told\"\nfrom = \"25min\"\n\
+           current_server = { hosts = [\"early-*\", \"late-*\"], server = \"wins\" }\n";
+    let set = "set_dhcp_options = { server = \"node-2\", wins = [\"wins\"], node_type = \"H\" }";
+    let result = run(&(text.clone() + &step("4min", set)));
+    assert!(holds(&result, "told") && !holds(&run(&text), "told"));
+    // A server that did not know them would have nothing to renew for the early ones.
+    assert_eq!(figure(&result, "dhcp.leases"), 100.0);
+    assert!(figure(&result, "dhcp.renewals") >= 130.0, "theirs twice, the others once");
+}
+
+#[test]
+fn a_server_serves_on_each_of_its_adapters() {
+    let text = SITES.replace(", dhcp_relay = [\"dhcp\"]", "")
+        + &LAPTOP.replace("north", "south")
+        + &known_as("LAPTOP", "10.2.0.50", "1min");
+    let two = text.replace("[host.dhcp]", "[host.dhcp]\nalso_on = { south = \"10.2.0.3\" }");
+    assert_eq!([&two, &text].map(|text| holds(&run(text), "LAPTOP is 10.2.0.50")), [true, false]);
+    assert_eq!(figure(&run(&two), "dhcp.addresses_lost"), 0.0);
+}
+
+#[test]
+fn option_44_can_be_taken_away() {
+    let text = format!(
+        "{SITES}{LAPTOP}[[expect]]\nreach = \"asks\"\nfrom = \"1h\"\n\
+         current_server = {{ hosts = \"laptop\", server = \"wins\" }}\n"
+    );
+    let none = text.clone() + &step("10min", "set_dhcp_options = { server = \"dhcp\", wins = [] }");
+    assert_eq!([&text, &none].map(|text| holds(&run(text), "asks")), [true, false]);
+}
+
+#[test]
+fn an_address_that_is_got_again_after_its_end_is_a_new_lease() {
+    let down = "[[fault]]\nat = \"10min\"\nlasts = \"90min\"\ncrash = \"dhcp\"\n";
+    let leases = |more| figure(&run(&format!("{SITES}{LAPTOP}{more}")), "dhcp.leases");
+    assert_eq!([leases(""), leases(down)], [1.0, 2.0]);
+}
+
+#[test]
+fn without_a_split_scope_all_leases_run_out() {
+    let text = include_str!("../../scenarios/dhcp/server-dies.toml");
+    let plan = load("dies", text, &["vary.servers=one server".into()], &|_| Err(String::new()));
+    let plan = plan.expect("it is shipped").into();
+    let result = winstorm::explore::run("dies", &plan, Default::default()).expect("it runs");
+    assert_eq!(figure(&result, "dhcp.hosts_without_address"), 100.0);
+    assert!(result.expectations[0].detail.contains("has lost its address"));
+}
+
+#[test]
+fn what_would_serve_nobody_or_twice_is_told() {
+    let told = |text: &str| match load("told", text, &[], &|_| Err(String::new())) {
+        Ok(plan) => plan.notes.iter().map(|note| &*note.shown).collect(),
+        Err(mistakes) => mistakes.to_string(),
+    };
+    let range = "range = \"10.1.0.50..10.1.0.149\"";
+    let pair = "[host.\"d{1..2}\"]\non = \"north\"\n\
+        dhcp_server.scopes = [{ subnet = \"north\", range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
+    for (text, old, new, says) in [
+        (CLUSTERED, "clustered = true", "", "the cluster of `node-1` has a DHCP resource"),
+        (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),
+        (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is in no cluster"),
+        (SITES, "lease = \"1h\"", "netbios_scope = \"X\"", "simulated hosts have no scope"),
+        (SITES, "[\"dhcp\"]", "[\"10.1.0.9\"]", "nobody has the address 10.1.0.9"),
+        (SITES, range, &format!("{range}, exclude = [\"10.1.0.50..10.1.0.149\"]"), "is excluded"),
+        (SITES, range, &format!("{range}, wins = []"), "an empty option"),
+        (SITES, "[host.wins]", pair, "`d1` and `d2` both give out 10.1.0.200"),
+    ] {
+        let said = told(&text.replace(old, new));
+        assert!(said.contains(says) && !told(text).contains(says), "{says}: {said}");
+    }
+}
+
+#[test]
+fn names_of_hosts_that_know_wins_by_their_lease_can_be_lost_too() {
+    let wipe = "[[fault]]\nat = \"10min\"\nlasts = \"1min\"\nwipe = \"wins\"\n";
+    let lost = |more| figure(&run(&format!("{SITES}{LAPTOP}{more}")), "loss.lost_registrations");
+    assert_eq!([lost(""), lost(wipe)], [0.0, 1.0]);
+}

@@ -212,7 +212,8 @@ impl DhcpServer {
         let name = asked.request.options.text(OptionCode::Hostname).unwrap_or_default();
         let lease = StoredLease::held(asked.client.clone(), name, until);
         let pool = &mut self.pools[asked.scope];
-        let renewed = pool.lease(address).is_some();
+        // Who takes an offer has nothing, whatever is still written of it here (RFC 2131 4.3.2).
+        let renewed = pool.lease(address).is_some() && asked.request.server().is_none();
         pool.store(address, lease.clone(), self.config.profile.grace);
         let ticket = self.write(address, Some(&lease), out);
         let event = ServerEvent::Leased { address, client: asked.request.hardware, renewed };

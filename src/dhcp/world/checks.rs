@@ -1,5 +1,6 @@
 //! What no single word of DHCP can see: who is served by nobody, and what is written for nobody.
 
+use crate::cluster::ResourceKind;
 use crate::dhcp::{ConfigError, ScopeConfig};
 use crate::net::SubnetId;
 use crate::registry::services::dhcp;
@@ -21,6 +22,9 @@ pub(super) struct Relays {
 
 /// A server's scopes, and where the range of each stands.
 pub(super) struct Serves {
+    pub span: Span,
+    /// Where it says that it is a resource of its cluster.
+    pub clustered: Option<Span>,
     pub scopes: Vec<(Span, ScopeConfig)>,
 }
 
@@ -28,6 +32,11 @@ impl Serves {
     /// The servers of a plan.
     pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &Serves)> {
         facts(plan)
+    }
+
+    /// That of a host.
+    pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&Serves> {
+        Serves::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, serves)| serves)
     }
 }
 
@@ -69,11 +78,13 @@ pub(super) fn place_of(
 pub(super) fn check(build: &mut Build<'_>) {
     let mut mistakes = addresses_of_their_own(build);
     mistakes.extend(relays_to_nobody(&build.plan));
+    mistakes.extend(unlike_their_cluster(&build.plan));
     mistakes.into_iter().for_each(|mistake| build.out.add(mistake));
     let mut remarks = ranges_of_two(&build.plan);
     remarks.extend(reserved_for_nobody(&build.plan));
     remarks.extend(served_by_nobody(&build.plan));
     remarks.extend(one_port_for_two(&build.plan));
+    remarks.extend(without_effect(&build.plan));
     remarks.into_iter().for_each(|remark| build.out.remark(remark));
 }
 
@@ -89,11 +100,55 @@ fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
             found.push(mistake.hint("remove one of them, or reserve the address at the server"));
         }
         let serves = build.plan.own_wins(host).is_some()
-            || Serves::of(&build.plan).any(|(hosts, _)| hosts.contains(&host))
+            || Serves::on(&build.plan, host).is_some()
             || build.plan.cluster_of(host).is_some();
         if serves {
             let mistake = Mistake::new(*span, "a server whose address comes by DHCP");
             found.push(mistake.hint("others know it by its address: give it one of its own"));
+        }
+    }
+    found
+}
+
+/// Servers that wait for a resource which is not there, or that run beside theirs.
+fn unlike_their_cluster(plan: &Plan) -> Vec<Mistake> {
+    let has_resource = |host: HostRef| {
+        let mut all = plan.cluster_of(host).into_iter().flat_map(|it| &it.config.resources);
+        all.any(|resource| matches!(resource.kind, ResourceKind::Dhcp { .. }))
+    };
+    let mistake = |(hosts, serves): (&[HostRef], &Serves)| {
+        let odd = hosts.iter().find(|&&host| has_resource(host) != serves.clustered.is_some())?;
+        let name = plan.name_of(*odd);
+        Some(match serves.clustered {
+            Some(span) => {
+                Mistake::new(span, format!("`{name}` is in no cluster with a DHCP resource"))
+                    .hint("add one with `type = \"dhcp\"`, or remove `clustered`")
+            }
+            None => {
+                Mistake::new(serves.span, format!("the cluster of `{name}` has a DHCP resource"))
+                    .hint("add `clustered = true`: else it serves wherever that is")
+            }
+        })
+    };
+    Serves::of(plan).filter_map(mistake).collect()
+}
+
+/// Scopes of which all is excluded, and agents that relay to an address of nobody.
+fn without_effect(plan: &Plan) -> Vec<Mistake> {
+    let mut found = Vec::new();
+    for (span, scope) in Serves::of(plan).flat_map(|(_, serves)| &serves.scopes) {
+        if scope.is_active && shared_address(scope, scope).is_none() {
+            found.push(Mistake::new(*span, "all of this range is excluded").hint("exclude less"));
+        }
+    }
+    let is_a_clusters = |at: Ipv4Addr| {
+        let mut all = plan.clusters().iter().flat_map(|cluster| &cluster.config.resources);
+        all.any(|it| matches!(it.kind, ResourceKind::IpAddress { address, .. } if address == at))
+    };
+    for (_, Relays { span, servers }) in facts(plan) {
+        for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_a_clusters(at)) {
+            let remark = Mistake::new(*span, format!("nobody has the address {at}"));
+            found.push(remark.hint("name a host with `dhcp_server`"));
         }
     }
     found
@@ -116,7 +171,7 @@ fn relays_to_nobody(plan: &Plan) -> Vec<Mistake> {
     for (_, relays) in facts::<Relays>(plan) {
         for &server in &relays.servers {
             let Some(host) = host_at(plan, server) else { continue };
-            if !Serves::of(plan).any(|(hosts, _)| hosts.contains(&host)) {
+            if Serves::on(plan, host).is_none() {
                 let name = plan.name_of(host);
                 let mistake = Mistake::new(relays.span, format!("`{name}` is no DHCP server"));
                 found.push(mistake.hint("give it `dhcp_server`, or name another host"));
@@ -130,21 +185,33 @@ fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
     let has = |host: &crate::scenario::HostPlan| {
         host.address == address || host.interfaces.iter().any(|i| i.address == address)
     };
-    plan.hosts.iter().position(has).map(|host| HostRef(host as u32))
+    plan.hosts
+        .iter()
+        .position(has)
+        .filter(|_| !address.is_unspecified())
+        .map(|host| HostRef(host as u32))
 }
 
 /// Two servers that give out the same addresses know nothing of each other's leases.
 fn ranges_of_two(plan: &Plan) -> Vec<Mistake> {
-    let servers: Vec<_> = Serves::of(plan).collect();
+    // Two of an entry say all about it.
+    let each = Serves::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
+    let mut servers: Vec<_> = each.collect();
+    // The nodes of a cluster are one server.
+    let mut seen = BTreeSet::new();
+    servers.retain(|(host, serves)| {
+        let cluster = serves.clustered.map(|_| plan.cluster_of(*host).map(|it| &it.name));
+        cluster.is_none_or(|cluster| seen.insert(cluster))
+    });
     let mut found = Vec::new();
-    for (n, (hosts, serves)) in servers.iter().enumerate() {
+    for (n, (host, serves)) in servers.iter().enumerate() {
         for (span, scope) in &serves.scopes {
-            let others = servers[..n].iter().flat_map(|(hosts, serves)| {
-                serves.scopes.iter().map(move |(_, other)| (hosts[0], other))
+            let others = servers[..n].iter().flat_map(|(host, serves)| {
+                serves.scopes.iter().map(move |(_, other)| (*host, other))
             });
             for (other_host, other) in others {
                 let Some(address) = shared_address(scope, other) else { continue };
-                let [one, two] = [other_host, hosts[0]].map(|h| &plan.hosts[h.index()].name);
+                let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
                 let message = format!("`{one}` and `{two}` both give out {address}");
                 let remark = Mistake::new(*span, message).hint("split the range with `exclude`");
                 found.push(remark.note(

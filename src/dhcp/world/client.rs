@@ -25,6 +25,8 @@ pub(super) enum ClientNews {
     Private(Ipv4Addr),
     /// It has none any more.
     Lost(Ipv4Addr, Lost),
+    /// It was carried to another subnet: whether its lease is good there.
+    Carried(bool),
     /// Nobody answers it.
     NoServer,
 }
@@ -43,7 +45,10 @@ pub(super) fn automatic(releases_at_shutdown: bool) -> Installed {
         let machine =
             |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, chance);
         let client = machine(world.streams());
-        world.add_service(host.id(), Box::new(Automatic { client, remembered: None }));
+        world.add_service(
+            host.id(),
+            Box::new(Automatic { client, remembered: None, carried: false }),
+        );
     };
     Installed { is_first: true, ..Installed::new(says, install) }
 }
@@ -72,6 +77,8 @@ fn profile_of(version: HostProfile) -> ClientProfile {
 struct Automatic {
     client: DhcpClient,
     remembered: Option<Lease>,
+    /// It is on another subnet, and has not run since.
+    carried: bool,
 }
 
 impl Automatic {
@@ -186,6 +193,7 @@ impl Service for Automatic {
     }
 
     fn gone(&mut self, how: Death, desk: &mut Desk<'_>) {
+        self.carried = false;
         self.listen(Ear::Deaf, desk);
         desk.set_address(None);
         if how == Death::Wipe {
@@ -199,8 +207,23 @@ impl Service for Automatic {
         }
         desk.listen(from, CLIENT_PORT, topic_of(adapter_of(desk.host().0)), Ear::Deaf);
         self.listen(Ear::Alone, desk);
-        // An address is that of a subnet: here the host has none until a server gives it one.
+        self.carried = true;
+        if desk.life() != Life::Paused {
+            self.resumed(desk);
+        }
+    }
+
+    fn resumed(&mut self, desk: &mut Desk<'_>) {
+        if !std::mem::take(&mut self.carried) {
+            return;
+        }
+        // An address is that of a subnet: here the host has none until a server gives it one,
         desk.set_address(None);
+        desk.tell_news(ClientNews::Carried(false));
         self.tell(ClientInput::LinkUp, desk);
+        // unless it never noticed that it was away, and is back.
+        if self.client.address().is_some_and(|own| desk.set_address(Some(own))) {
+            desk.tell_news(ClientNews::Carried(true));
+        }
     }
 }

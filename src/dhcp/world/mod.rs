@@ -10,7 +10,7 @@ mod watch;
 mod words;
 
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
-use crate::measure::Heading;
+use crate::measure::{Heading, Rank};
 use crate::protocols::Protocol;
 use crate::scenario::Watching;
 use crate::sim::{Addressees, Topic, World};
@@ -26,8 +26,9 @@ pub static DHCP: Protocol = Protocol {
     checks: &[checks::check],
     watching: Watching {
         watcher: watch::begin,
-        measures: &[(Heading::Network, watch::MEASURES)],
+        measures: &[(Heading::Names, watch::MEASURES)],
         events: events::all,
+        ranks: &[("dhcp.", Rank::First(25))],
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

@@ -1,13 +1,15 @@
 //! A simulated DHCP server: the real machine, its lease file on the host's disk. As a resource of a cluster
-//! it runs where its group is, with the file on the shared disk.
+//! it runs where its group is, with the file on the shared disk; options that are changed there follow it in
+//! its checkpointed key (KB 816913).
 
 use super::relay::{Occupied, send};
 use super::{SERVERS, events, open_ports};
 use crate::base::{Machine, Outbox, SimTime, SpareOutbox};
 use crate::dhcp::{
-    DhcpConfig, DhcpServer, LeaseFile, SERVER_PORT, ServerEvent, ServerInput, ServerOutput,
+    DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ServerEvent, ServerInput, ServerOutput,
 };
-use crate::registry::services::dhcp::SERVICE;
+use crate::registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
+use crate::registry::{KeyPath, Value};
 use crate::scenario::{HostRef, Installed, WorldPlan};
 use crate::sim::cpu::CpuWork;
 use crate::sim::disk::Drive;
@@ -18,10 +20,26 @@ use crate::sim::{
 use redb::StorageBackend;
 use std::collections::VecDeque;
 use std::io;
-use std::net::Ipv4Addr;
 
 /// The file on the host's own disk.
 const FILE: &str = "dhcp/dhcp.mdb";
+
+/// Where a clustered server has the options that were changed: a value for each, called by its number. This
+/// layout is our own.
+fn options_key() -> KeyPath {
+    KeyPath::parse(&format!(r"{CONFIGURATION_W2K}\GlobalOptions")).expect("it is a path")
+}
+
+/// These options hold for all scopes from now on; an empty one is not sent any more.
+pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
+    for (code, value) in options.iter() {
+        config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
+        match value {
+            [] => config.options.remove(code),
+            _ => _ = config.options.set(code, value),
+        }
+    }
+}
 
 /// A server with these scopes.
 pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> Installed {
@@ -52,7 +70,7 @@ pub(super) struct DoesNotStart;
 
 #[derive(Debug)]
 pub(super) struct ServerService {
-    pub(super) config: DhcpConfig,
+    config: DhcpConfig,
     is_clustered: bool,
     place: Option<ServicePlace>,
     server: Option<DhcpServer>,
@@ -63,13 +81,36 @@ pub(super) struct ServerService {
 }
 
 impl ServerService {
-    /// An administrator changes the configuration.
-    pub(super) fn configure(&mut self, change: impl FnOnce(&mut DhcpConfig)) {
-        change(&mut self.config);
-        if let Some(server) = &mut self.server {
-            // The loader of scenarios has checked it.
-            let _ = server.configure(self.config.clone());
+    /// An administrator changes options. Whether that could be done: on a node only while it runs there.
+    pub(super) fn set_options(&mut self, options: &Options, desk: &mut Desk<'_>) -> bool {
+        if self.is_clustered {
+            let Some(registry) = self.server.as_ref().and(desk.registry_mut()) else {
+                return false;
+            };
+            for (code, value) in options.iter() {
+                let set =
+                    registry.set(&options_key(), &u8::from(code).to_string(), Value::binary(value));
+                debug_assert!(set.is_ok(), "a value has room for any option");
+            }
+            desk.registry_changed();
+        } else {
+            change(&mut self.config, options);
         }
+        let config = self.current(desk);
+        self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
+    }
+
+    /// Its configuration, with what was changed on any node.
+    fn current(&self, desk: &Desk<'_>) -> DhcpConfig {
+        let (mut config, mut changed) = (self.config.clone(), Options::default());
+        let key = desk.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
+        for (name, value) in key.iter().flat_map(|key| key.values()) {
+            if let Ok(code) = name.parse::<u8>() {
+                changed.set(code.into(), &value.data());
+            }
+        }
+        change(&mut config, &changed);
+        config
     }
 
     /// Where its leases are.
@@ -94,17 +135,24 @@ impl ServerService {
             return;
         }
         let Ok(bytes) = self.read(desk) else { return desk.tell_news(DoesNotStart) };
-        let server = DhcpServer::new(self.config.clone(), LeaseFile::open(&bytes), desk.now());
+        let server = DhcpServer::new(self.current(desk), LeaseFile::open(&bytes), desk.now());
         self.server = server.ok();
         (self.broken, self.writes) = (false, VecDeque::new());
-        let on = self.at(desk).1;
-        desk.listen(on, SERVER_PORT, SERVERS, Ear::Alone);
+        self.listen(Ear::Alone, desk);
     }
 
-    /// The adapter at which it is reached.
-    fn at(&self, desk: &Desk<'_>) -> Adapter {
-        let place = self.place.as_ref().map(|place| desk.place_of(place.interface));
-        place.unwrap_or_else(|| desk.adapter())
+    /// The adapters at which it is reached: its cluster's address, or all of its host.
+    fn adapters(&self, desk: &Desk<'_>) -> Vec<Adapter> {
+        match &self.place {
+            Some(place) => vec![desk.place_of(place.interface)],
+            None => desk.adapters().collect(),
+        }
+    }
+
+    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+        for (_, on, _) in self.adapters(desk) {
+            desk.listen(on, SERVER_PORT, SERVERS, how);
+        }
     }
 
     fn tell(&mut self, input: ServerInput<'_>, desk: &mut Desk<'_>) {
@@ -169,8 +217,7 @@ impl ServerService {
 
     fn end(&mut self, desk: &mut Desk<'_>) {
         if self.server.take().is_some() {
-            let on = self.at(desk).1;
-            desk.listen(on, SERVER_PORT, SERVERS, Ear::Deaf);
+            self.listen(Ear::Deaf, desk);
         }
         self.writes.clear();
     }
@@ -192,14 +239,20 @@ impl Service for ServerService {
         }
         // What a relay agent sends waits for the processor, as queries do.
         let waits = !heard.broadcast && self.server.is_some();
-        if !waits && (!heard.broadcast || desk.reaches_host(heard)) {
+        if !waits {
             self.served(heard, desk);
         }
         waits.then_some(CpuWork::Query)
     }
 
     fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
-        let interface: Ipv4Addr = self.at(desk).2;
+        let all = self.adapters(desk);
+        let asked = match heard.broadcast {
+            true if all.len() > 1 => desk.heard_at(heard),
+            true => desk.reaches_host(heard).then_some(all[0]),
+            false => all.iter().find(|at| at.2 == *heard.to.ip()).or(all.first()).copied(),
+        };
+        let Some((.., interface)) = asked else { return };
         let (broadcast, bytes) = (heard.broadcast, heard.bytes);
         self.tell(ServerInput::Datagram { interface, broadcast, bytes }, desk);
     }
@@ -218,6 +271,15 @@ impl Service for ServerService {
         let mut out = desk.shared::<SpareOutbox<_>>().take();
         server.on_deadline(now, &mut out);
         self.outputs(out, desk);
+    }
+
+    fn set_up(&mut self, desk: &mut Desk<'_>) {
+        if self.is_clustered {
+            // Only a key that is there is watched for its checkpoint.
+            for key in KeyPath::parse(PARAMETERS).into_iter().chain([options_key()]) {
+                desk.set_up_registry(|registry| _ = registry.create(&key));
+            }
+        }
     }
 
     fn boot(&mut self, desk: &mut Desk<'_>) {

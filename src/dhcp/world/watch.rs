@@ -1,5 +1,6 @@
 //! What DHCP measures: how long hosts are without an address, and what servers had to say.
 
+use super::checks::DhcpSetup;
 use super::client::ClientNews;
 use super::server::DoesNotStart;
 use crate::base::SimTime;
@@ -7,7 +8,7 @@ use crate::dhcp::{Lost, Obtained, Refusal, ServerEvent};
 use crate::measure::definition::measures;
 use crate::measure::distribution::Distribution;
 use crate::measure::{Heading, Readings, Watcher};
-use crate::scenario::Plan;
+use crate::scenario::{Plan, Setup};
 use crate::sim::{Happening, HostId, News, What};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -37,19 +38,11 @@ impl News for ServerEvent {}
 impl News for DoesNotStart {}
 
 /// Watches the hosts of a plan.
-pub(super) fn begin(_: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    Some(Box::new(DhcpMeasures {
-        waiting: BTreeMap::new(),
-        times: Distribution::default(),
-        counts: BTreeMap::new(),
-        alone: BTreeSet::new(),
-        served: BTreeSet::new(),
-        line: Vec::new(),
-        told: BTreeSet::new(),
-        seen: false,
-    }))
+pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+    DhcpSetup.is_in(plan).then(|| Box::<DhcpMeasures>::default() as _)
 }
 
+#[derive(Default)]
 struct DhcpMeasures {
     /// Hosts that are on without an address, and since when.
     waiting: BTreeMap<HostId, SimTime>,
@@ -69,9 +62,7 @@ struct DhcpMeasures {
 impl DhcpMeasures {
     fn has(&mut self, host: HostId, at: SimTime) {
         self.alone.remove(&host);
-        if let Some(since) = self.waiting.remove(&host) {
-            self.times.record_duration(at.since(since));
-        }
+        self.times.record_since(self.waiting.remove(&host), at);
         if self.served.insert(host) {
             self.draw(at);
         }
@@ -103,19 +94,23 @@ impl Watcher for DhcpMeasures {
         if let What::Down(_) = what {
             self.has_not(host, at);
             self.alone.remove(&host);
-            if let Some(since) = self.waiting.remove(&host) {
-                self.times.record_duration(at.since(since));
-            }
+            self.times.record_since(self.waiting.remove(&host), at);
         }
         if let Some(news) = what.news::<ClientNews>() {
             self.seen = true;
             return match *news {
-                ClientNews::Starts => {
-                    self.waiting.insert(host, at);
+                ClientNews::Carried(true) => {
+                    self.has(host, at);
+                    None
+                }
+                ClientNews::Starts | ClientNews::Carried(false) => {
+                    self.has_not(host, at);
+                    self.waiting.entry(host).or_insert(at);
                     None
                 }
                 ClientNews::Has(address, server, how) => {
                     self.has(host, at);
+                    *self.counts.entry(LEASES.name).or_default() += u64::from(how == Obtained::New);
                     (how == Obtained::Kept)
                         .then(|| format!("keeps {address} of {server}, which does not answer"))
                 }
@@ -142,7 +137,6 @@ impl Watcher for DhcpMeasures {
         let event = what.news::<ServerEvent>()?;
         self.seen = true;
         let (kind, text) = match event {
-            ServerEvent::Leased { renewed: false, .. } => (LEASES.name, None),
             ServerEvent::Leased { renewed: true, .. } => (RENEWALS.name, None),
             ServerEvent::Refused { address, why, .. } => {
                 let why = match why {
@@ -166,10 +160,13 @@ impl Watcher for DhcpMeasures {
             ServerEvent::TornFile { bytes } => {
                 ("torn", Some(format!("finds its lease file torn: {bytes} bytes are lost")))
             }
-            ServerEvent::WriteFailed => {
-                ("write failed", Some("cannot write its lease file: nobody gets an answer".into()))
-            }
-            ServerEvent::Offered { .. }
+            ServerEvent::WriteFailed => (
+                "write failed",
+                Some("cannot write its lease file: that client gets no answer".into()),
+            ),
+            // A new one counts where it arrives: a server says it again if its answer was lost.
+            ServerEvent::Leased { renewed: false, .. }
+            | ServerEvent::Offered { .. }
             | ServerEvent::NotKnown { .. }
             | ServerEvent::ChoseOther { .. }
             | ServerEvent::Released { .. }
@@ -185,8 +182,8 @@ impl Watcher for DhcpMeasures {
         if !self.seen {
             return;
         }
-        out.steps("addresses", "hosts with an address of a server", "hosts", self.line.clone());
-        let out = out.under(Heading::Network);
+        out.steps("addresses", "hosts with a leased address", "hosts", self.line.clone());
+        let out = out.under(Heading::Names);
         let without = self.waiting.len();
         for since in std::mem::take(&mut self.waiting).into_values() {
             self.times.record_duration(end.since(since));

@@ -3,7 +3,7 @@
 use super::checks::{Asks, Relays, Serves, place_of};
 use super::client::automatic;
 use super::relay::relay;
-use super::server::{ServerService, serves};
+use super::server::{ServerService, change, serves};
 use crate::dhcp::{
     AddressRange, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation, ScopeConfig,
     ScopeSubnet,
@@ -14,6 +14,7 @@ use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::Worded;
 use crate::scenario::{Build, HostProfile, Installed, Step, Word, values, word};
+use crate::sim::Desk;
 use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
 
@@ -92,27 +93,34 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
         let host = build.host(table.get("server")?)?;
         let options = options(build, table);
         let name = build.plan.hosts[host.index()].name.clone();
-        if !Serves::of(&build.plan).any(|(hosts, _)| hosts.contains(&host)) {
+        let Some(serves) = Serves::on(&build.plan, host) else {
             let mistake =
                 Mistake::new(table.get("server")?.span, format!("`{name}` is no DHCP server"));
             build.out.add(mistake.hint("give it `dhcp_server`, or name another host"));
             return None;
-        }
-        if options.iter().next().is_none() {
+        };
+        let cluster = serves.clustered.and(build.plan.cluster_of(host));
+        let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
+        if options.is_empty() {
             build.out.refuse(entry.key_span, "this changes no option", "add `wins` or `node_type`");
             return None;
         }
-        Some(Step::new(format!("{name}: options of DHCP changed"), move |stage| {
-            let change = |server: &mut ServerService, _: &mut crate::sim::Desk<'_>| {
-                server.configure(|config| {
-                    for (code, value) in options.iter() {
-                        config.options.set(code, value);
-                        config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
-                    }
-                });
+        let mut alone = DhcpConfig {
+            options: Options::default(),
+            scopes: Vec::new(),
+            profile: DhcpProfile::w2k(),
+        };
+        change(&mut alone, &options);
+        if let Some(error) = alone.check().first() {
+            build.mistake(entry.key_span, error.to_string());
+            return None;
+        }
+        Some(Step::new(format!("{name}: DHCP says {}", in_words(table)), move |stage| {
+            let set = |server: &mut ServerService, desk: &mut Desk<'_>| {
+                server.set_options(&options, desk)
             };
-            if stage.world.with(host.id(), stage.sched, change).is_none() {
-                stage.remark(format!("{name} is no DHCP server"));
+            if !hosts.iter().any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true)) {
+                stage.remark("no server takes it");
             }
         }))
     },
@@ -128,7 +136,7 @@ static CLIENT: Spec = spec(
 );
 
 const OPTIONS: &[Key] = &[
-    key("wins", List(&HostOrAddress), "WINS servers, the primary first (option 44)."),
+    key("wins", List(&HostOrAddress), "WINS servers, the primary first (option 44); [] for none."),
     key("node_type", NodeType::KIND, "How names are resolved (option 46)."),
     key("dns", List(&HostOrAddress), "DNS servers (option 6)."),
     key("domain", Text, "The DNS domain (option 15)."),
@@ -137,7 +145,10 @@ const OPTIONS: &[Key] = &[
 
 static CHANGE: Spec = Spec {
     more: OPTIONS,
-    ..spec("a change of options", &[must("server", Ref("host"), "Which server.")])
+    ..spec(
+        "a change of options",
+        &[must("server", Ref("host"), "Which server; of a clustered one, any node.")],
+    )
 };
 
 static SERVER: Spec = Spec {
@@ -196,7 +207,8 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
     };
     profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
     profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
-    let mut config = DhcpConfig { options: options(build, table), scopes: Vec::new(), profile };
+    let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
+    change(&mut config, &options(build, table));
     let (mut says, mut spans) = (Vec::new(), Vec::new());
     for node in table.items("scopes") {
         let Some(table) = node.table() else { continue };
@@ -216,11 +228,13 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
             false => drop(config.scopes.pop()),
         }
     }
-    let is_clustered = table.is_on("clustered");
+    let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
     let says = format!("gives out {} by DHCP", says.join(" and "));
-    let mut installed = serves(says, config, is_clustered);
-    installed.facts.add(Serves { scopes });
+    let says =
+        if config.options.is_empty() { says } else { format!("{says}, with {}", in_words(table)) };
+    let mut installed = serves(says, config, clustered.is_some());
+    installed.facts.add(Serves { span: entry.key_span, clustered, scopes });
     Some(installed)
 }
 
@@ -233,6 +247,11 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     scope.exclusions =
         table.items("exclude").iter().filter_map(|n| self::range(build, n)).collect();
     scope.options = options(build, table);
+    if scope.options.iter().any(|(_, value)| value.is_empty()) {
+        let hint = "leave it out here and at the server, and write it in the scopes that have it";
+        build.out.refuse(table.get("subnet")?.span, "this scope has an empty option", hint);
+        return None;
+    }
     scope.lease = table.parse("lease", values::interval).or(scope.lease);
     scope.is_active = table.switch("active").unwrap_or(true);
     let routers = build.plan.routers.iter().flat_map(|router| &router.attached);
@@ -284,7 +303,8 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
         [("wins", OptionCode::NetBiosNameServers), ("dns", OptionCode::DomainNameServer)]
     {
         let addresses = build.addresses_of(table.items(key));
-        if !addresses.is_empty() {
+        // Servers that are unknown have been told.
+        if table.get(key).is_some() && addresses.len() == table.items(key).len() {
             options.set_addresses(code, &addresses);
         }
     }
@@ -299,5 +319,21 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
             options.set(code, text.as_bytes());
         }
     }
+    if let Some(node) = table.get("netbios_scope") {
+        let remark =
+            Mistake::new(node.span, "option 47 is sent, but simulated hosts have no scope");
+        build.out.remark(remark.hint("it shows in captures, and changes no look-up"));
+    }
     options
+}
+
+/// The options of a table: `wins = a and b, node_type = H`.
+fn in_words(table: &Table) -> String {
+    let one = |key: &Key| {
+        let values: Vec<&str> =
+            table.get(key.name)?.items().iter().filter_map(Item::text).collect();
+        let values = if values.is_empty() { "none".into() } else { values.join(" and ") };
+        Some(format!("{} = {values}", key.name))
+    };
+    OPTIONS.iter().filter_map(one).collect::<Vec<_>>().join(", ")
 }
