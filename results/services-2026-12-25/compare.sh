@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Two builds, measured in turn: the least processor time of so many runs each, and how many times as fast the
-# new one is. Both are to be built with one profile: `cargo build --profile P --bin winstorm --bench net`.
+# Two builds, measured in turn: processor times of the median pair of runs, and how many times as fast the new
+# one is there. (Least times say little on a shared machine, whose speed changes from second to second.)
+# Both are to be built with one profile: `cargo build --profile P --bin winstorm --bench net`.
 set -euo pipefail
 if (($# < 4)); then
     echo "usage: $0 OLD_WINSTORM NEW_WINSTORM OLD_NET_BENCH NEW_NET_BENCH [RUNS]" >&2
@@ -17,9 +18,9 @@ row() {
         for program in "$2" "$3"; do
             { time "$program" "${@:4}" >/dev/null 2>&1; } 2>&1 || { echo "$program failed: $1" >&2; exit 1; }
         done
-    done | awk -v name="$1" '
-        { side = NR % 2; took = $1 + $2; if (NR <= 2 || took < least[side]) least[side] = took }
-        END { printf "| %s | %.3f s | %.3f s | %.2f |\n", name, least[1], least[0], least[1] / least[0] }'
+    done | awk 'NR % 2 { old = $1 + $2; next } { print old / ($1 + $2), old, $1 + $2 }' | sort -n |
+        awk -v name="$1" -v middle=$(((runs + 1) / 2)) \
+            'NR == middle { printf "| %s | %.3f s | %.3f s | %.2f |\n", name, $2, $3, $1 }'
 }
 
 echo "| job | old | new | times as fast |"

@@ -122,6 +122,10 @@ impl Definition {
     /// What stands in a name for the capitals of the pattern, an empty text for what is left out; `None` for
     /// the name of another measure. A part of a name may have dots of its own.
     pub fn parts<'a>(&self, name: &'a str) -> Option<Vec<&'a str>> {
+        // No pattern begins with capitals, and most that are tried begin otherwise.
+        if self.name.bytes().next() != name.bytes().next() {
+            return None;
+        }
         let pattern: Vec<&str> = self.name.split('.').collect();
         let mut parts = Vec::new();
         matched(&pattern, name, &mut parts).then_some(parts)

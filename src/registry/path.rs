@@ -146,7 +146,8 @@ impl KeyPath {
 
     fn from_checked(text: String) -> KeyPath {
         let fold = |c| if c == '\\' { SEPARATOR } else { fold_char(c) };
-        let folded: String = text.chars().map(fold).collect();
+        let mut folded = String::with_capacity(text.len());
+        folded.extend(text.chars().map(fold));
         KeyPath(Arc::new(PathText { text: text.into(), folded: folded.into() }))
     }
 
@@ -324,6 +325,10 @@ fn fold(name: &str) -> String {
 
 /// The order of names: without regard to case, the same as that of [`fold`]ed texts.
 pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
+    // Most names are looked for as they were written.
+    if a == b {
+        return Ordering::Equal;
+    }
     let pairs = a.bytes().zip(b.bytes());
     let mut ascii = 0;
     for (x, y) in pairs {

@@ -109,7 +109,7 @@ impl Registry {
             _ if !self.allows(path, account, rights) => Some(path.clone()),
             Some(key) => {
                 let may = |security: &Security| security.allows(account, rights);
-                refusing(key, path, &may)
+                refusing(key, &|| path.clone(), &may)
             }
             None => None,
         };
@@ -121,13 +121,17 @@ impl Registry {
 }
 
 /// The first key below this one with a descriptor of its own that does not satisfy.
-fn refusing(key: &RegKey, path: &KeyPath, may: &impl Fn(&Security) -> bool) -> Option<KeyPath> {
+fn refusing(
+    key: &RegKey,
+    path: &dyn Fn() -> KeyPath,
+    may: &impl Fn(&Security) -> bool,
+) -> Option<KeyPath> {
     key.keys().find_map(|(name, key)| {
         if key.security().is_some_and(|security| !may(security)) {
-            return Some(path.child(name));
+            return Some(path().child(name));
         }
-        // The path is made only where it can be needed: most keys have nothing below.
-        if key.keys().len() == 0 { None } else { refusing(key, &path.child(name), may) }
+        // The path is made only for the one that refuses.
+        refusing(key, &|| path().child(name), may)
     })
 }
 

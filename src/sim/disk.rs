@@ -466,7 +466,7 @@ impl DiskState {
         self.take_operation()?;
         let image = &mut self.files[file];
         let old = image.len;
-        let mut cut = vec![0; old.saturating_sub(new) as usize].into_boxed_slice();
+        let mut cut = vec![0; image.written().saturating_sub(new) as usize].into_boxed_slice();
         image.read(new.min(old), &mut cut);
         image.set_len(new);
         let cost = self.write_cost(0);

@@ -47,6 +47,12 @@ impl FileImage {
         &self.pages
     }
 
+    /// From where on it is all zeros: a database sets aside far more than it writes.
+    pub(super) fn written(&self) -> u64 {
+        let pages = (self.pages.len() * PAGE_BYTES) as u64;
+        if self.content.is_some() { self.len } else { self.len.min(pages) }
+    }
+
     /// Has the bytes in pages from now on.
     fn make(&mut self) {
         if let Some(content) = self.content.take() {

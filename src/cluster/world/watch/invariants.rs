@@ -78,7 +78,9 @@ impl Invariants {
     ) {
         let scene = &mut Scene { at, node, plan, look, found: Vec::new() };
         let profile = scene.profile();
-        self.given_up_in_time(scene);
+        if !self.to_give_up.is_empty() {
+            self.given_up_in_time(scene);
+        }
         self.oracles.overdue(scene);
         match (what, what.news()) {
             (_, Some(&ClusterNews::ResourceRuns { resource, runs: true })) => {
@@ -111,7 +113,9 @@ impl Invariants {
             }
             _ => {}
         }
-        self.gone_on_without(scene);
+        if !self.reused.is_empty() {
+            self.gone_on_without(scene);
+        }
         self.breaches.append(&mut scene.found);
         self.breaches.truncate(BREACHES_MAX);
     }

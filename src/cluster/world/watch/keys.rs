@@ -228,7 +228,10 @@ impl Keys {
 
     /// The keys with a checkpoint, each once.
     fn keys(&self) -> Vec<KeyPath> {
-        self.listed.values().cloned().collect::<BTreeSet<_>>().into_iter().collect()
+        let mut keys = Vec::from_iter(self.listed.values().cloned());
+        keys.sort();
+        keys.dedup();
+        keys
     }
 
     /// Takes what a node has at and below a key, or around it, for what it begins with: nobody edited it.
