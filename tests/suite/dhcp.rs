@@ -418,9 +418,9 @@ fn a_host_that_does_not_notice_a_move_counts_as_without_until_it_is_back() {
     assert_eq!([without(&text), without(&(text.clone() + &carried("1h", "north")))], [1.0, 0.0]);
 }
 
+// cluster rule: Q174956/w2k-dhcp
 #[test]
 fn leases_and_changed_options_follow_a_clustered_server() {
-    // cluster rule: Q174956/w2k-dhcp
     let text = CLUSTERED.replace("clustered = true", "clustered = true\nlease = \"20min\"")
         + "[host.wins]\non = \"office\"\nwins = {}\n[[expect]]\nalways = \"told\"\nfrom = \"25min\"\n\
            current_server = { hosts = [\"early-*\", \"late-*\"], server = \"wins\" }\n";
