@@ -104,7 +104,7 @@ impl Desk<'_> {
         }
     }
 
-    /// Processor, disk and streams, if it is a server.
+    /// Processor and disk, if it is a server.
     #[inline]
     pub fn hardware(&self) -> Option<&Hardware> {
         self.world.hosts[self.h].hardware.as_deref()
@@ -252,6 +252,12 @@ impl Desk<'_> {
         let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
         std::iter::once(host.interface).chain(more).any(|card| net.hears(heard.packet, card, now))
+    }
+
+    /// Wants every broadcast to a port, whatever it is about and whoever hears the port, or does not any
+    /// more: see [`Service::overheard`](super::Service::overheard). For the few: each one costs a wake-up.
+    pub fn overhear(&mut self, on: SubnetId, port: u16, wants: bool) {
+        self.world.ports.overhear((on, port), (self.h, self.slot), wants);
     }
 
     /// Listens for broadcasts about a topic.

@@ -1,10 +1,9 @@
-//! What only hosts have that others work for them on: a processor with queues, a disk, streams.
+//! What only hosts have that others work for them on: a processor with queues, and a disk.
 
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
 use crate::base::{RestingStream, TimerId};
-use crate::net::{PacketHandle, TcpConfig, TcpStack, TcpStreamId};
-use std::collections::BTreeMap;
+use crate::net::{PacketHandle, TcpConfig};
 
 /// The parts of a server.
 #[derive(Copy, Clone, Debug)]
@@ -32,9 +31,6 @@ pub struct Hardware {
     pub(super) cpu_timer: TimerId,
     pub(super) disk: Disk,
     pub(super) disk_chance: RestingStream,
-    pub(super) tcp: TcpStack,
-    /// Which service has which stream.
-    pub(super) users: BTreeMap<TcpStreamId, usize>,
 }
 
 impl Hardware {
@@ -45,8 +41,6 @@ impl Hardware {
             cpu_timer,
             disk: Disk::new(spec.disk),
             disk_chance: RestingStream::new(&format!("{path}/disk")),
-            tcp: TcpStack::new(spec.tcp),
-            users: BTreeMap::new(),
         }
     }
 

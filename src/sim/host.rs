@@ -1,12 +1,13 @@
 //! A host: what it is made of, and whether it is alive.
 //!
-//! A client is its services and little else. What only servers have (processor queues, disk, streams) hangs
-//! on one pointer that is empty elsewhere.
+//! A client is its services and little else. What only servers have (processor queues, disk) hangs
+//! on one pointer that is empty elsewhere, and so does the TCP of those who have streams.
 
 use super::clock::Clock;
 use super::disk::DiskLoss;
 use super::hardware::Hardware;
 use super::service::Service;
+use super::sockets::StreamSockets;
 use super::system::SystemPart;
 use crate::base::{Machine, SimTime, TimerId};
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
@@ -99,6 +100,7 @@ pub struct Host {
     /// While it shuts down: how many of them still have to stop.
     pub(super) to_stop: usize,
     pub(super) hardware: Option<Box<Hardware>>,
+    pub(super) sockets: Option<Box<StreamSockets>>,
     pub(super) system: Option<Box<SystemPart>>,
     /// What waits in the sockets of a paused host; empty, and without memory, otherwise.
     pub(super) parked: Vec<PacketHandle>,
@@ -119,6 +121,7 @@ impl Host {
             started: 0,
             to_stop: 0,
             hardware: None,
+            sockets: None,
             system: None,
             parked: Vec::new(),
         }
@@ -191,7 +194,7 @@ impl Host {
 
     #[inline]
     pub(super) fn next_of_streams(&self) -> SimTime {
-        let streams = self.hardware.as_ref().and_then(|hardware| hardware.tcp.next_deadline());
+        let streams = self.sockets.as_ref().and_then(|sockets| sockets.tcp.next_deadline());
         streams.unwrap_or(SimTime::MAX)
     }
 }

@@ -18,6 +18,7 @@ mod ports;
 mod programs;
 mod service;
 mod sharing;
+mod sockets;
 mod streams;
 mod system;
 mod system_world;

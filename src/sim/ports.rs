@@ -35,6 +35,8 @@ pub(super) struct Ports {
     readers: Vec<(u16, ReadTopic)>,
     /// By subnet, as far as anybody listened there.
     listeners: Vec<BTreeSet<Listener>>,
+    /// Subnet and port, and host and service that want every broadcast there.
+    overhearing: BTreeSet<((SubnetId, u16), (usize, usize))>,
 }
 
 impl Ports {
@@ -67,6 +69,20 @@ impl Ports {
                 there.remove(&listener)
             };
         }
+    }
+
+    /// A service of a host wants every broadcast to a port of a subnet, or does not any more.
+    pub(super) fn overhear(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
+        match wants {
+            true => self.overhearing.insert((at, who)),
+            false => self.overhearing.remove(&(at, who)),
+        };
+    }
+
+    /// Those who do, in order.
+    pub(super) fn overhearing(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
+        let there = self.overhearing.range((at, (0, 0))..(at, (usize::MAX, 0)));
+        there.map(|(_, who)| *who).collect()
     }
 
     /// Adds the hosts that a broadcast concerns, in order.

@@ -36,6 +36,10 @@ pub trait Service: Any + Debug {
     /// The processor has time for a datagram.
     fn served(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
 
+    /// A broadcast is on a subnet where it [overhears](Desk::overhear) the port; those whom it concerns have
+    /// had it. [`Desk::reaches`] says whether it comes as far as this host.
+    fn overheard(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
+
     /// Whether it turns away streams to this port because they come to this address of its host.
     fn refuses(&self, _port: u16, _at: Ipv4Addr, _host: &Host) -> bool {
         false

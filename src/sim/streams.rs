@@ -1,35 +1,36 @@
 //! Streams of a host: between its services, its TCP and the network.
 
 use super::desk::Desk;
-use super::hardware::Hardware;
+use super::host::HostId;
 use super::kernel::Kernel;
+use super::sockets::StreamSockets;
 use super::world::{PendingNews, World};
 use crate::base::{Outbox, Scheduler, SimTime};
-use crate::net::{StreamEvent, StreamOutput, TcpStreamId};
+use crate::net::{StreamOutput, TcpConfig, TcpStreamId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 impl Desk<'_> {
     /// Takes streams to this port from now on.
     pub fn accept_streams(&mut self, port: u16) {
-        self.world.at_streams(self.h, self.sched, |hardware, _, _| hardware.tcp.listen(port));
+        self.world.at_streams(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
     }
 
     /// Opens a stream; `None` if there are too many.
     pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
-        self.world.at_streams(self.h, self.sched, |hardware, now, out| {
-            let opened = hardware.tcp.connect(local, to, now, out).ok()?;
-            hardware.users.insert(opened, self.slot);
+        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+            let opened = sockets.tcp.connect(local, to, now, out).ok()?;
+            sockets.users.insert(opened, self.slot);
             Some(opened)
         })
     }
 
     /// Sends bytes on a stream. One that takes them no more is given up, and this is false.
     pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
-        self.world.at_streams(self.h, self.sched, |hardware, now, out| {
-            let sent = hardware.tcp.send(stream, bytes, now, out).is_ok();
+        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+            let sent = sockets.tcp.send(stream, bytes, now, out).is_ok();
             if !sent {
-                hardware.tcp.abort(stream, out);
-                hardware.users.remove(&stream);
+                sockets.tcp.abort(stream, out);
+                sockets.users.remove(&stream);
             }
             sent
         })
@@ -37,25 +38,31 @@ impl Desk<'_> {
 
     /// Closes a stream after what is still to be sent.
     pub fn stream_close(&mut self, stream: TcpStreamId) {
-        self.world.at_streams(self.h, self.sched, |hardware, now, out| {
-            hardware.users.remove(&stream);
-            hardware.tcp.close(stream, now, out);
+        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+            sockets.users.remove(&stream);
+            sockets.tcp.close(stream, now, out);
         });
     }
 }
 
 impl World {
+    /// Gives a host a TCP, unless it has one. Without a processor of its own it takes segments at once.
+    pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
+        let sockets = &mut self.hosts[id.0 as usize].sockets;
+        sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));
+    }
+
     /// Lets the TCP of a host act, if it has one. Segments leave at once; what services have to know they
     /// learn when the one at work is done.
     pub(super) fn at_streams<R: Default>(
         &mut self,
         h: usize,
         sched: &mut Kernel,
-        act: impl FnOnce(&mut Hardware, SimTime, &mut Outbox<StreamOutput>) -> R,
+        act: impl FnOnce(&mut StreamSockets, SimTime, &mut Outbox<StreamOutput>) -> R,
     ) -> R {
-        let Some(hardware) = &mut self.hosts[h].hardware else { return R::default() };
+        let Some(sockets) = &mut self.hosts[h].sockets else { return R::default() };
         let mut out = self.tcp_out.take();
-        let done = act(hardware, sched.now(), &mut out);
+        let done = act(sockets, sched.now(), &mut out);
         self.after_streams(h, out, sched);
         done
     }
@@ -83,21 +90,5 @@ impl World {
         }
         out.items = items;
         self.tcp_out.put_back(out);
-    }
-
-    /// The service that is to learn what happened to a stream.
-    pub(super) fn user_of(
-        &mut self,
-        h: usize,
-        id: TcpStreamId,
-        event: &StreamEvent,
-    ) -> Option<usize> {
-        let host = &mut self.hosts[h];
-        if let StreamEvent::Opened(_, port) = *event {
-            let slot = host.slot_that_hears(port)?;
-            host.hardware.as_mut()?.users.insert(id, slot);
-        }
-        let users = &mut host.hardware.as_mut()?.users;
-        if event.is_last() { users.remove(&id) } else { users.get(&id).copied() }
     }
 }

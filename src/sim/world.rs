@@ -68,6 +68,7 @@ pub struct World {
     shared: Vec<(TypeId, Box<dyn Any>)>,
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
     woken: Vec<u32>,
+    wake_ups: u64,
     /// The payload at hand.
     payload: Vec<u8>,
 }
@@ -88,6 +89,7 @@ impl World {
             shared: Vec::new(),
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
+            wake_ups: 0,
             payload: Vec::new(),
         }
     }
@@ -132,6 +134,7 @@ impl World {
         let timer = sched.new_timer(ActorId(id.0), kind::CPU);
         let hardware = Hardware::new(spec, timer, path);
         self.hosts[id.0 as usize].hardware = Some(Box::new(hardware));
+        self.add_streams(id, spec.tcp);
     }
 
     /// The run's chance.
@@ -152,6 +155,11 @@ impl World {
             (interface, subnet, address)
         });
         std::iter::once((host.interface, host.subnet, host.address)).chain(more)
+    }
+
+    /// How often a broadcast has woken a host: what it costs that they hear each other.
+    pub fn wake_ups(&self) -> u64 {
+        self.wake_ups
     }
 
     /// All hosts.
@@ -279,7 +287,8 @@ impl World {
                 PendingNews::Address(by) => self.address_changed(h, by, sched),
                 PendingNews::Stopped => self.stop_next(h, sched),
                 PendingNews::Stream(id, event) => {
-                    if let Some(slot) = self.user_of(h, id, &event) {
+                    let sockets = self.hosts[h].sockets.as_mut();
+                    if let Some(slot) = sockets.and_then(|sockets| sockets.user_of(id, &event)) {
                         self.call(h, slot, sched, |service, desk| service.stream(id, &event, desk));
                     }
                 }
@@ -340,8 +349,23 @@ impl World {
                 self.rearm(h as usize, sched);
             }
         }
+        self.wake_ups += woken.len() as u64;
         self.woken = woken;
+        self.overhear((subnet, port), packet, sched);
         self.net.release(packet);
+    }
+
+    /// A broadcast wakes those who want all of its port.
+    fn overhear(&mut self, at: (SubnetId, u16), packet: PacketHandle, sched: &mut Kernel) {
+        for (h, slot) in self.ports.overhearing(at) {
+            if self.hosts[h].life == Life::On {
+                self.wake_ups += 1;
+                self.hand_over((h, slot), packet, sched, |service, heard, desk| {
+                    service.overheard(&Heard { broadcast: true, ..*heard }, desk);
+                });
+                self.rearm(h, sched);
+            }
+        }
     }
 
     /// A packet reaches one host, which releases it in time.
@@ -367,7 +391,7 @@ impl World {
                 let (port, at) = (header.destination.port(), *header.destination.ip());
                 let host = &self.hosts[h];
                 let turns_away = |service: &dyn Service| service.refuses(port, at, host);
-                if host.hardware.is_none() || opens && host.services().any(turns_away) {
+                if host.sockets.is_none() || opens && host.services().any(turns_away) {
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
@@ -415,9 +439,7 @@ impl World {
             Life::On | Life::ShuttingDown => {
                 let now = self.now(h, sched);
                 if self.hosts[h].next_of_streams() <= now.time {
-                    self.at_streams(h, sched, |hardware, _, out| {
-                        hardware.tcp.on_deadline(now, out)
-                    });
+                    self.at_streams(h, sched, |sockets, _, out| sockets.tcp.on_deadline(now, out));
                     self.settle(sched);
                 }
                 for slot in 0..self.hosts[h].services.len() {
@@ -496,23 +518,26 @@ impl World {
     fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
         if let Some(slot) = slot {
             self.hand_over((h, slot), packet, sched, Service::served);
-        } else if let Some(hardware) = &mut self.hosts[h].hardware {
+        } else if let Some(sockets) = &mut self.hosts[h].sockets {
             let (view, mut out) = (self.net.packet(packet), self.tcp_out.take());
-            hardware.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
+            sockets.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
             self.after_streams(h, out, sched);
             self.settle(sched);
         }
         self.net.release(packet);
     }
 
-    /// Nobody has the host's streams any more, and what the service in this slot, or any, had waiting for the
-    /// processor falls.
+    /// The service in this slot, or any, has its streams no more, and what it had waiting for the processor
+    /// falls.
     pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
+        let no_streams = self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.lose(of));
+        if no_streams {
+            self.pending.retain(|(at, what)| *at != h || !matches!(what, PendingNews::Stream(..)));
+        }
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        hardware.tcp.clear();
-        hardware.users.clear();
-        self.pending.retain(|(at, what)| *at != h || !matches!(what, PendingNews::Stream(..)));
-        let falls = |queued: &Queued| of.is_none() || queued.slot.is_none() || queued.slot == of;
+        let falls = |queued: &Queued| {
+            of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
+        };
         for queued in hardware.cpu.take_out(falls) {
             self.net.release(queued.packet);
         }

@@ -230,6 +230,13 @@ impl TcpStack {
         self.listening.insert(port);
     }
 
+    /// Accepts no more streams to this port, and loses those that came to it without a word.
+    pub fn stop_listening(&mut self, port: u16) {
+        self.listening.remove(&port);
+        let came = self.connections.values().filter(|c| c.local.port() == port);
+        Vec::from_iter(came.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
+    }
+
     /// Opens a stream. `Connected`, `Refused` or `TimedOut` will follow.
     ///
     /// # Errors
@@ -295,7 +302,8 @@ impl TcpStack {
         }
     }
 
-    fn forget(&mut self, id: TcpStreamId) {
+    /// Loses a stream without a word.
+    pub fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
             self.by_ends.remove(&(gone.local, gone.remote));
             self.note(id);

@@ -1,0 +1,72 @@
+//! The TCP of a host, and which of its services has which port and stream.
+
+use crate::net::{StreamEvent, TcpConfig, TcpStack, TcpStreamId};
+use std::collections::BTreeMap;
+
+/// Services are known by their places on the host.
+#[derive(Debug)]
+pub(super) struct StreamSockets {
+    pub(super) tcp: TcpStack,
+    /// Who accepts streams to which port.
+    listeners: Vec<(u16, usize)>,
+    /// Who has which stream.
+    pub(super) users: BTreeMap<TcpStreamId, usize>,
+}
+
+impl StreamSockets {
+    pub(super) fn new(config: TcpConfig) -> StreamSockets {
+        StreamSockets { tcp: TcpStack::new(config), listeners: Vec::new(), users: BTreeMap::new() }
+    }
+
+    pub(super) fn listen(&mut self, port: u16, slot: usize) {
+        self.tcp.listen(port);
+        self.listeners.retain(|(other, _)| *other != port);
+        self.listeners.push((port, slot));
+    }
+
+    /// The service that is to learn what happened to a stream.
+    pub(super) fn user_of(&mut self, id: TcpStreamId, event: &StreamEvent) -> Option<usize> {
+        if let StreamEvent::Opened(_, port) = *event {
+            let &(_, slot) = self.listeners.iter().find(|(own, _)| *own == port)?;
+            self.users.insert(id, slot);
+        }
+        if event.is_last() { self.users.remove(&id) } else { self.users.get(&id).copied() }
+    }
+
+    /// The ports and streams of one service, or of all, are lost without a word. Returns whether nobody has
+    /// any left: the stack is a new one then.
+    pub(super) fn lose(&mut self, of: Option<usize>) -> bool {
+        let is_lost = |slot: usize| of.is_none_or(|of| of == slot);
+        for (port, _) in self.listeners.extract_if(.., |(_, slot)| is_lost(*slot)) {
+            self.tcp.stop_listening(port);
+        }
+        for (stream, _) in self.users.extract_if(.., |_, slot| is_lost(*slot)) {
+            self.tcp.forget(stream);
+        }
+        let is_unused = self.listeners.is_empty() && self.users.is_empty();
+        if is_unused {
+            self.tcp.clear();
+        }
+        is_unused
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_service_that_ends_leaves_the_others_their_ports_and_streams() {
+        let mut sockets = StreamSockets::new(TcpConfig::NT40);
+        let opened = |port| StreamEvent::Opened("10.0.0.1:1025".parse().unwrap(), port);
+        for (port, slot) in [(42, 0), (139, 1)] {
+            sockets.listen(port, slot);
+            assert_eq!(sockets.user_of(TcpStreamId(port.into()), &opened(port)), Some(slot));
+        }
+        assert!(!sockets.lose(Some(0)));
+        let mut user = |id, event| sockets.user_of(TcpStreamId(id), &event);
+        assert_eq!([42, 139].map(|id| user(id, StreamEvent::Closed)), [None, Some(1)]);
+        assert_eq!([42, 139].map(|port| user(7, opened(port))), [None, Some(1)]);
+        assert!(sockets.lose(None));
+    }
+}
