@@ -2,9 +2,12 @@
 //!
 //! Decoding never panics and loses nothing: what decodes encodes to the same bytes. Unknown codes are kept.
 
+pub mod browse;
 pub mod cluster;
 mod code_page;
+pub mod datagram;
 pub mod discovery;
+pub mod mailslot;
 mod name;
 pub mod name_service;
 pub mod replication;

@@ -9,13 +9,14 @@ use std::path::{Path, PathBuf};
 
 /// Modules in the order of dependence: each may use only those before it, and itself. `world` are the folders
 /// of that name in protocols: what a protocol says to those who do not know it.
-const ORDER: [&str; 20] = [
+const ORDER: [&str; 21] = [
     "base",
     "wire",
     "registry",
     "nbt",
     "wins",
     "dhcp",
+    "browser",
     "cluster",
     "nameserver",
     "net",
@@ -36,7 +37,11 @@ const ORDER: [&str; 20] = [
 const LIST: (&str, &str) = ("protocols", "sim");
 
 /// Edges that the order would allow and the design forbids.
-const FORBIDDEN: [(&str, &str, &str); 14] = [
+const FORBIDDEN: [(&str, &str, &str); 19] = [
+    ("browser", "nbt", "the protocols do not know each other: a host joins them"),
+    ("browser", "wins", "the protocols do not know each other: a host joins them"),
+    ("browser", "dhcp", "the protocols do not know each other: a host joins them"),
+    ("cluster", "browser", "the protocols do not know each other: a host joins them"),
     ("cluster", "nbt", "the protocols do not know each other: a host joins them"),
     ("cluster", "wins", "the protocols do not know each other: a host joins them"),
     ("cluster", "dhcp", "the protocols do not know each other: a host joins them"),
@@ -47,6 +52,7 @@ const FORBIDDEN: [(&str, &str, &str); 14] = [
     ("wins", "registry", "the host reads settings for it"),
     ("net", "cluster", "the network carries bytes"),
     ("wins", "nbt", "the protocols do not know each other: a host joins them"),
+    ("net", "browser", "the network carries bytes"),
     ("net", "dhcp", "the network carries bytes"),
     ("net", "nbt", "the network carries bytes"),
     ("net", "wins", "the network carries bytes"),

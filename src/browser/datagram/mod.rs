@@ -1,0 +1,86 @@
+//! The NetBIOS datagram service of one adapter (RFC 1001 17, RFC 1002 5.3): messages to mailslots, by name.
+//!
+//! | the name is | the datagram goes |
+//! | --- | --- |
+//! | unique | to the first address that NetBT finds |
+//! | a normal group | by broadcast: members on other subnets never see it (Q140064, Q130232) |
+//! | a domain's 1C | by broadcast, even from a P node, then to each member in order (Q140473, Q192064) |
+//! | `*` | by broadcast, to everybody |
+//!
+//! Datagrams wait while their name resolves, and leave in order. One that would make an IP packet of more
+//! than 576 bytes goes in fragments. Other scopes do not exist.
+//!
+//! Promised: no bytes make it panic; what waits and what is half put together is bounded. Not done: datagram
+//! distribution servers, with their queries and errors: WINS is none.
+
+mod fragments;
+mod io;
+mod receiving;
+mod sending;
+
+pub use io::{
+    DatagramDiscarded, DatagramInput, DatagramNotSent, DatagramOutput, DatagramProfile,
+    DatagramRoute, FRAGMENT_TIMEOUT, MailslotMessage, NameHolders,
+};
+
+use crate::base::{Machine, Now, Outbox, SimTime};
+use crate::wire::ScopeId;
+use fragments::Reassembly;
+use sending::DatagramSender;
+use std::net::Ipv4Addr;
+
+/// The machine behind UDP port 138 of one adapter.
+#[derive(Clone, Debug)]
+pub struct DatagramService {
+    sender: DatagramSender,
+    fragments: Reassembly,
+}
+
+impl DatagramService {
+    /// A service whose datagrams count up from `first_id`.
+    pub fn new(
+        profile: DatagramProfile,
+        address: Ipv4Addr,
+        scope: ScopeId,
+        first_id: u16,
+    ) -> DatagramService {
+        let sender = DatagramSender::new(profile, address, scope, first_id);
+        DatagramService { sender, fragments: Reassembly::default() }
+    }
+
+    /// The adapter has another address; what waits leaves from it.
+    pub fn set_address(&mut self, address: Ipv4Addr) {
+        self.sender.address = address;
+    }
+}
+
+impl Machine for DatagramService {
+    type Input<'a> = DatagramInput<'a>;
+    type Output = DatagramOutput;
+
+    fn handle(&mut self, input: DatagramInput<'_>, now: Now, out: &mut Outbox<DatagramOutput>) {
+        match input {
+            DatagramInput::Send { from, to, route, write } => {
+                if let Err(why) = self.sender.send(from, to, route, &write, out) {
+                    out.push(DatagramOutput::NotSent { to, why });
+                }
+            }
+            DatagramInput::Resolved { name, holders } => self.sender.resolved(name, holders, out),
+            DatagramInput::Packet { bytes, holds } => {
+                if let Err(why) = self.receive(bytes, holds, now.time, out) {
+                    out.push(DatagramOutput::Discarded(why));
+                }
+            }
+        }
+    }
+
+    fn on_deadline(&mut self, now: Now, out: &mut Outbox<DatagramOutput>) {
+        for _ in 0..self.fragments.expire(now.time) {
+            out.push(DatagramOutput::Discarded(DatagramDiscarded::Incomplete));
+        }
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.fragments.next_deadline()
+    }
+}

@@ -1,0 +1,42 @@
+//! From a packet to a message in a mailslot (RFC 1002 5.3.3).
+
+use super::DatagramService;
+use super::io::{DatagramDiscarded, DatagramOutput, MailslotMessage};
+use crate::base::{Outbox, SimTime};
+use crate::wire::NetbiosName;
+use crate::wire::datagram::{DataSection, DatagramBody, DatagramPacket, PORT};
+use crate::wire::mailslot::MailslotWrite;
+use std::net::SocketAddrV4;
+
+impl DatagramService {
+    /// What is for other names or scopes is passed over without a word, as most broadcasts are.
+    pub(super) fn receive(
+        &mut self,
+        bytes: &[u8],
+        holds: &dyn Fn(NetbiosName) -> bool,
+        now: SimTime,
+        out: &mut Outbox<DatagramOutput>,
+    ) -> Result<(), DatagramDiscarded> {
+        let DatagramPacket { id, source, body, .. } = DatagramPacket::decode(bytes)?;
+        let put_together;
+        let DataSection { from: (from, _), to: (to, scope), data } = match body {
+            DatagramBody::Whole { section, .. } => section,
+            DatagramBody::Fragment { length, offset, part, .. } => {
+                put_together = self.fragments.add((source, id), length, offset, part, now)?;
+                let Some(section) = &put_together else { return Ok(()) };
+                DataSection::decode(section)?
+            }
+            DatagramBody::Error(_) | DatagramBody::Query { .. } => return Ok(()),
+        };
+        if scope != self.sender.scope || (to != NetbiosName::ANY && !holds(to)) {
+            return Ok(());
+        }
+        let write = MailslotWrite::decode(data)?;
+        let mailslot = out.write(|bytes| bytes.extend_from_slice(write.name));
+        let data = out.write(|bytes| bytes.extend_from_slice(write.data));
+        let port = if source.port() == 0 { PORT } else { source.port() };
+        let reply_to = SocketAddrV4::new(*source.ip(), port);
+        out.push(DatagramOutput::Delivered(MailslotMessage { from, reply_to, to, mailslot, data }));
+        Ok(())
+    }
+}

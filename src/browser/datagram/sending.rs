@@ -1,0 +1,154 @@
+//! From a name to addresses, and from a message to packets (RFC 1002 5.3.1, 5.3.2).
+
+use super::io::{DatagramNotSent, DatagramOutput, DatagramProfile, DatagramRoute, NameHolders};
+use crate::base::Outbox;
+use crate::wire::datagram::{
+    DataSection, DatagramBody, DatagramKind, DatagramPacket, HEADER_LEN, PORT, USER_DATA_MAX,
+};
+use crate::wire::mailslot::MailslotWrite;
+use crate::wire::{NetbiosName, ScopeId, Suffix};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// Bytes of a data section in one packet: MAX_DATAGRAM_LENGTH of RFC 1002 6, less the headers of IP, UDP and
+/// the datagram.
+const PART_MAX: usize = 576 - 20 - 8 - HEADER_LEN;
+
+/// The half of the service that sends.
+#[derive(Clone, Debug)]
+pub(super) struct DatagramSender {
+    profile: DatagramProfile,
+    pub(super) address: Ipv4Addr,
+    pub(super) scope: ScopeId,
+    next_id: u16,
+    /// The data section of the datagram in hand; its memory serves the next one.
+    section: Vec<u8>,
+    /// Data sections with the names they wait for, in the order in which they were sent.
+    waiting: Vec<(NetbiosName, Vec<u8>)>,
+}
+
+impl DatagramSender {
+    pub(super) fn new(
+        profile: DatagramProfile,
+        address: Ipv4Addr,
+        scope: ScopeId,
+        next_id: u16,
+    ) -> DatagramSender {
+        DatagramSender {
+            profile,
+            address,
+            scope,
+            next_id,
+            section: Vec::new(),
+            waiting: Vec::new(),
+        }
+    }
+
+    pub(super) fn send(
+        &mut self,
+        from: NetbiosName,
+        to: NetbiosName,
+        route: DatagramRoute,
+        write: &MailslotWrite<'_>,
+        out: &mut Outbox<DatagramOutput>,
+    ) -> Result<(), DatagramNotSent> {
+        if write.encoded_len() > USER_DATA_MAX {
+            return Err(DatagramNotSent::TooLong(write.encoded_len()));
+        }
+        self.section.clear();
+        let scoped = |name| (name, self.scope.clone());
+        DataSection { from: scoped(from), to: scoped(to), data: &[] }.encode(&mut self.section);
+        write.encode(&mut self.section);
+        match route {
+            DatagramRoute::Direct(address) => {
+                self.transmit(DatagramKind::Unique, Some(address), out)
+            }
+            _ if to == NetbiosName::ANY => self.transmit(DatagramKind::Broadcast, None, out),
+            DatagramRoute::Subnet => self.transmit(DatagramKind::Group, None, out),
+            DatagramRoute::Resolve => self.wait_for(to, out)?,
+        }
+        Ok(())
+    }
+
+    pub(super) fn resolved(
+        &mut self,
+        name: NetbiosName,
+        holders: NameHolders<'_>,
+        out: &mut Outbox<DatagramOutput>,
+    ) {
+        let mut waiting = std::mem::take(&mut self.waiting);
+        for (_, section) in waiting.extract_if(.., |(to, _)| *to == name) {
+            self.section = section;
+            self.distribute(name, holders, out);
+        }
+        self.waiting = waiting;
+    }
+
+    fn wait_for(
+        &mut self,
+        name: NetbiosName,
+        out: &mut Outbox<DatagramOutput>,
+    ) -> Result<(), DatagramNotSent> {
+        let buffered: usize = self.waiting.iter().map(|(_, section)| section.len()).sum();
+        if buffered + self.section.len() > self.profile.buffering_max as usize {
+            return Err(DatagramNotSent::BuffersFull);
+        }
+        if self.waiting.iter().all(|(to, _)| *to != name) {
+            out.push(DatagramOutput::Resolve { name });
+        }
+        self.waiting.push((name, std::mem::take(&mut self.section)));
+        Ok(())
+    }
+
+    /// Sends the datagram in hand to those who hold its name.
+    fn distribute(
+        &mut self,
+        to: NetbiosName,
+        holders: NameHolders<'_>,
+        out: &mut Outbox<DatagramOutput>,
+    ) {
+        if holders.addresses.is_empty() {
+            return out.push(DatagramOutput::NotSent { to, why: DatagramNotSent::NameNotFound });
+        }
+        let is_host = |address: &&Ipv4Addr| !address.is_broadcast() && !address.is_unspecified();
+        let hosts = holders.addresses.iter().filter(is_host).map(|ip| SocketAddrV4::new(*ip, PORT));
+        let is_domain = to.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        let is_group = holders.is_group || is_domain;
+        if let Some(first) = hosts.clone().next()
+            && (!is_group || self.profile.sends_to_one_member)
+        {
+            return self.transmit(DatagramKind::Unique, Some(first), out);
+        }
+        self.transmit(DatagramKind::Group, None, out);
+        if is_domain && !(holders.by_broadcast && self.profile.trusts_broadcast_answers) {
+            hosts.for_each(|member| self.transmit(DatagramKind::Group, Some(member), out));
+        }
+    }
+
+    /// Sends the datagram in hand to one address, or with none by broadcast. Each copy has an id of its own,
+    /// so that a member who gets two does not mix their fragments.
+    fn transmit(
+        &mut self,
+        kind: DatagramKind,
+        to: Option<SocketAddrV4>,
+        out: &mut Outbox<DatagramOutput>,
+    ) {
+        let (id, length) = (self.next_id, self.section.len() as u16);
+        self.next_id = id.wrapping_add(1);
+        // A first fragment without a second is a whole datagram, byte for byte.
+        for (part, offset) in self.section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {
+            let has_more = usize::from(offset) + part.len() < self.section.len();
+            let packet = DatagramPacket {
+                flags: self.profile.flags.of_fragment(offset == 0, has_more),
+                id,
+                source: SocketAddrV4::new(self.address, PORT),
+                body: DatagramBody::Fragment { kind, length, offset, part },
+                trailing: &[],
+            };
+            let bytes = out.write(|bytes| packet.encode(bytes));
+            out.push(match to {
+                Some(to) => DatagramOutput::Send { to, bytes },
+                None => DatagramOutput::Broadcast { bytes },
+            });
+        }
+    }
+}

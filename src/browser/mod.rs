@@ -1,0 +1,3 @@
+//! The Computer Browser service (MS-BRWS), and the datagrams to names that it speaks through.
+
+pub mod datagram;
