@@ -159,9 +159,7 @@ mod tests {
     fn installed(node_type: Option<NodeType>) -> NbtInstall {
         let plain = NbtProfile { broadcast_tries: 5, ..NbtProfile::nt40(6) };
         let profile = NbtProfile { server_timeout: SimDuration::from_secs(10), ..plain.clone() };
-        let config = |profile, node_type| {
-            Arc::new(NbtConfig { profile, node_type, scope: Default::default() })
-        };
+        let config = |profile, node_type| Arc::new(NbtConfig::new(profile, node_type));
         NbtInstall {
             config: config(profile, node_type.or(Some(NodeType::P))),
             identity: Identity::new("DESK", "LAB", Role::Workstation).expect("names"),

@@ -12,6 +12,7 @@
 
 use crate::base::CpuWork;
 use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
+use crate::wire::Suffix;
 use crate::wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NBSTAT, compose, peek,
     peek_is_of_member, peek_name,
@@ -66,6 +67,10 @@ impl Addressee {
 /// The refusal of a claim to a name the host holds; `None` when it may go to the server: another member of a
 /// group, or the host's own address.
 pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Vec<u8>> {
+    // Every subnet has a master browser of its own.
+    if held.name.suffix() == Suffix::LOCAL_MASTER {
+        return None;
+    }
     let is_group = held.kind == NameUse::Group;
     // Every host of the domain sends these: only the server decodes them.
     if is_group && bytes.len() == CLAIM_LEN && peek_is_of_member(bytes) {

@@ -13,9 +13,25 @@ pub(super) struct CacheEntry {
     pub name: NetbiosName,
     pub expires: SimTime,
     pub group: bool,
+    /// The subnet gave it.
+    pub by_broadcast: bool,
     pub first: Ipv4Addr,
     /// The addresses behind the first; most names have one.
     pub more: Box<[Ipv4Addr]>,
+}
+
+impl CacheEntry {
+    /// A unique name at one address, without end.
+    pub fn new(name: NetbiosName, first: Ipv4Addr) -> CacheEntry {
+        CacheEntry {
+            name,
+            expires: SimTime::MAX,
+            group: false,
+            by_broadcast: false,
+            first,
+            more: Box::default(),
+        }
+    }
 }
 
 /// Remembered answers in order of their names.

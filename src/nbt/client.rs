@@ -1,10 +1,11 @@
 //! The client itself: its parts, its inputs, its deadlines.
 
 use super::cache::Cache;
-use super::identity::{Identity, StartupName};
-use super::name_table::{AfterRelease, LocalName, NamePhase};
-use super::resolve::Query;
-use super::servers::{ServerChoice, at_least, patience};
+use super::caller::Caller;
+use super::identity::{Identity, MSBROWSE, StartupName};
+use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
+use super::query::{Asker, Query};
+use super::servers::{ServerChoice, at_least, tries_of};
 use super::types::{
     Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
@@ -25,6 +26,8 @@ pub struct NbtClient {
     pub(super) names: Vec<LocalName>,
     pub(super) queries: Vec<Query>,
     pub(super) cache: Cache,
+    /// What a service that makes calls waits for; most hosts have none.
+    pub(super) caller: Option<Box<Caller>>,
     /// Addresses behind the first, on a multihomed host.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
@@ -57,6 +60,7 @@ enum NbtLife {
 enum NbtDue {
     Name(usize),
     Query(usize),
+    Status(usize),
     Probe,
 }
 
@@ -97,6 +101,7 @@ impl NbtClient {
             names: Vec::new(),
             queries: Vec::new(),
             cache: Cache::default(),
+            caller: None,
             more_addresses: more.into(),
             choice: ServerChoice::new(),
             stray: 0,
@@ -123,6 +128,12 @@ impl NbtClient {
             kind: held.kind,
             state: held.state,
         })
+    }
+
+    /// Whether it holds a name on this adapter, or else on any.
+    pub fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
+        let adapter = adapter.unwrap_or(ALL_ADAPTERS);
+        self.names.iter().any(|held| held.name == *name && held.is_on(adapter) && held.is_held())
     }
 
     /// Whether a broadcast about `name` can mean anything to this client. For all others it is exact:
@@ -165,6 +176,7 @@ impl NbtClient {
             + self.queries.capacity() * size_of::<Query>()
             + size_of_val(&*self.more_addresses)
             + self.cache.heap_bytes()
+            + self.caller.as_ref().map_or(0, |caller| caller.memory_bytes())
     }
 
     pub(super) fn is_up(&self) -> bool {
@@ -196,6 +208,47 @@ impl NbtClient {
 
     pub(super) fn find(&self, name: &NetbiosName) -> Option<usize> {
         self.names.iter().position(|held| held.name == *name)
+    }
+
+    /// The name as one adapter has it.
+    pub(super) fn find_on(&self, name: &NetbiosName, adapter: u8) -> Option<usize> {
+        self.names.iter().position(|held| held.name == *name && held.is_on(adapter))
+    }
+
+    /// The adapter on the subnet of a neighbour: no other address of the host begins with as many of its bits.
+    pub(super) fn adapter_near(&self, neighbour: Ipv4Addr) -> u8 {
+        let apart = |&position: &usize| self.address_at(position).to_bits() ^ neighbour.to_bits();
+        (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
+    }
+
+    /// By which procedure a name is looked up.
+    pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
+        let stays_local = self.config.profile.master_names_by_broadcast
+            && (name.suffix() == Suffix::LOCAL_MASTER || *name == MSBROWSE);
+        match self.node_type() {
+            NodeType::M | NodeType::H if stays_local => NodeType::B,
+            NodeType::M | NodeType::H if *name == NetbiosName::ALL_DOMAIN_MASTERS => NodeType::P,
+            usual => usual,
+        }
+    }
+
+    /// By which procedure a name is claimed and released. WINS says yes to every 1D name (Q140064), so only
+    /// the subnet can refuse one.
+    pub(super) fn claims_as(&self, index: usize) -> NodeType {
+        let name = &self.names[index].name;
+        match self.resolves_as(name) {
+            NodeType::H if name.suffix() == Suffix::LOCAL_MASTER => NodeType::M,
+            usual => usual,
+        }
+    }
+
+    /// The first address of a local name, and those behind it.
+    pub(super) fn addresses_of(&self, index: usize) -> (Ipv4Addr, &[Ipv4Addr]) {
+        match self.names[index].only_adapter() {
+            Some(adapter) => (self.address_at(adapter.into()), &[]),
+            None if self.names[index].is_group() => (self.address, &[]),
+            None => (self.address, &self.more_addresses),
+        }
     }
 
     pub(super) fn has_address(&self, address: Ipv4Addr) -> bool {
@@ -230,11 +283,14 @@ impl NbtClient {
 
     pub(super) fn broadcast(
         &self,
+        adapter: u8,
         out: &mut Outbox<NbtOutput>,
         write: impl Fn(Ipv4Addr, &mut Vec<u8>),
     ) {
         // Every adapter speaks on its own subnet, and for its own address.
-        for position in 0..=self.more_addresses.len() {
+        let speaks =
+            |&position: &usize| adapter == ALL_ADAPTERS || position == usize::from(adapter);
+        for position in (0..=self.more_addresses.len()).filter(speaks) {
             let from = self.address_at(position);
             let bytes = out.write(|buffer| write(from, buffer));
             out.push(NbtOutput::Broadcast { from, bytes });
@@ -256,7 +312,8 @@ impl NbtClient {
         let held = &mut self.names[index];
         if held.state != state {
             held.state = state;
-            out.push(NbtOutput::NameState { name: held.name, kind: held.kind, state });
+            out.push(held.state_output());
+            self.tell_if_held(index, out);
         }
     }
 
@@ -280,8 +337,7 @@ impl NbtClient {
         self.life = NbtLife::Running;
         for held in &mut self.names {
             held.timer = now + self.config.profile.service_spacing * u64::from(held.service);
-            let (name, kind) = (held.name, held.kind);
-            out.push(NbtOutput::NameState { name, kind, state: NameState::Registering });
+            out.push(held.state_output());
         }
     }
 
@@ -296,8 +352,9 @@ impl NbtClient {
         self.life = NbtLife::Stopping;
         self.choice.probe_at = SimTime::MAX;
         for query in std::mem::take(&mut self.queries) {
-            out.push(query.answer(Resolution::NotFound, Answered::Nobody));
+            self.answer(&query, Resolution::NotFound, Answered::Nobody, now, out);
         }
+        self.give_up_statuses(out);
         let releases_all = self.config.profile.releases_all_at_shutdown;
         let stays = |suffix| {
             matches!(suffix, Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS)
@@ -321,14 +378,20 @@ impl NbtClient {
         }
     }
 
-    fn add_name(&mut self, startup: StartupName, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn add_name(
+        &mut self,
+        startup: StartupName,
+        adapter: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
         if matches!(self.life, NbtLife::Stopping | NbtLife::Stopped) {
             return;
         }
         if self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
             return;
         }
-        if let Some(index) = self.find(&startup.name) {
+        if let Some(index) = self.find_on(&startup.name, adapter) {
             let held = &mut self.names[index];
             held.users = held.users.saturating_add(1);
             if held.is_leaving() {
@@ -336,26 +399,30 @@ impl NbtClient {
                 held.users = 1;
             } else if held.state == NameState::Conflict {
                 // MS-NBTE 3.1.4.1: fails at once.
-                let (name, kind, state) = (held.name, held.kind, held.state);
-                out.push(NbtOutput::NameState { name, kind, state });
+                out.push(held.state_output());
             }
             return;
         }
         if self.names.len() >= NAMES_MAX {
             return;
         }
-        let mut held = LocalName::new(startup);
+        let mut held = LocalName { adapter, ..LocalName::new(startup) };
         held.service = self.names.last().map_or(0, |last| last.service.saturating_add(1));
         if self.is_running() {
             held.timer = now;
-            let (name, kind) = (held.name, held.kind);
-            out.push(NbtOutput::NameState { name, kind, state: NameState::Registering });
+            out.push(held.state_output());
         }
         self.names.push(held);
     }
 
-    fn remove_name(&mut self, name: &NetbiosName, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let Some(index) = self.find(name) else { return };
+    pub(super) fn remove_name(
+        &mut self,
+        name: &NetbiosName,
+        adapter: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(index) = self.find_on(name, adapter) else { return };
         let held = &mut self.names[index];
         held.users = held.users.saturating_sub(1);
         if held.users == 0 {
@@ -370,6 +437,7 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
+        self.tell_settings(out);
         for index in (0..self.names.len()).rev() {
             if self.names[index].is_leaving() {
                 self.restart_release(index, now, out);
@@ -390,6 +458,7 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
+        self.tell_settings(out);
         for index in (0..self.names.len()).rev() {
             if self.names[index].is_leaving() {
                 self.restart_release(index, now, out);
@@ -439,6 +508,11 @@ impl NbtClient {
             return None;
         }
         let mut first = (self.choice.probe_at, NbtDue::Probe);
+        if let Some((at, index)) = self.caller.as_ref().and_then(|caller| caller.first_status())
+            && at <= first.0
+        {
+            first = (at, NbtDue::Status(index));
+        }
         for (index, query) in self.queries.iter().enumerate().rev() {
             if query.timer <= first.0 {
                 first = (query.timer, NbtDue::Query(index));
@@ -452,7 +526,7 @@ impl NbtClient {
         (first.0 != SimTime::MAX).then_some(first)
     }
 
-    /// Does everything that is due. Every step moves the deadline it served past `now`, or removes it.
+    /// Does everything that is due. Every step uses up a try, or moves or removes the deadline it served.
     fn act(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {
@@ -463,6 +537,7 @@ impl NbtClient {
             match due {
                 NbtDue::Name(index) => self.name_due(index, now, out),
                 NbtDue::Query(index) => self.query_due(index, now, out),
+                NbtDue::Status(index) => self.status_due(index, now, out),
                 NbtDue::Probe => self.probe_due(now, out),
             }
         }
@@ -475,12 +550,14 @@ impl NbtClient {
     /// The wait of a name for its phase ended.
     fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
-        let (tries, _) = patience(&self.config.profile, !held.asks_server());
+        let tries = tries_of(&self.config.profile, !held.asks_server());
         match held.phase {
             NamePhase::Idle => self.begin_due(index, now, out),
-            _ if held.tries < tries => self.send_request(index, now, out),
-            NamePhase::ClaimBroadcast => self.claimed_by_broadcast(index, now, out),
+            // Windows broadcasts a release once, not three times as RFC 1002 5.1.1.4 has it (captured).
             NamePhase::ReleaseBroadcast => self.released(index, now, out),
+            NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
+            _ if held.tries < tries => self.send_request(index, now, out),
+            NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
             NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release => {
                 self.server_failed(index, now, out)
             }
@@ -507,7 +584,7 @@ impl NbtClient {
     /// Sets the retry wait of a name that no server has accepted.
     pub(super) fn retry_later(&mut self, index: usize, now: SimTime) {
         let wait = self.config.profile.retry_wait(self.granted);
-        let asks = self.will_ask();
+        let asks = self.will_ask() && self.claims_as(index) != NodeType::B;
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
         held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
@@ -529,15 +606,18 @@ impl Machine for NbtClient {
                 }
             }
             NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
-            NbtInput::Resolve { request, name } => self.resolve(request, name, now, out),
-            NbtInput::AddName { name, kind } => {
-                self.add_name(StartupName { name, kind, service: 0, user: false }, now, out);
+            NbtInput::Resolve { request, name } => {
+                self.resolve(Query::new(Asker::Program(request), name, now), now, out);
             }
-            NbtInput::RemoveName { name } => self.remove_name(&name, now, out),
+            NbtInput::Call(call) => self.call(call, now, out),
+            NbtInput::AddName { name, kind } => {
+                self.add_name(StartupName::later(name, kind), ALL_ADAPTERS, now, out);
+            }
+            NbtInput::RemoveName { name } => self.remove_name(&name, ALL_ADAPTERS, now, out),
             NbtInput::LogOn { user } => {
                 let name = user.with_suffix(Suffix::MESSENGER);
-                let kind = NameUse::Unique;
-                self.add_name(StartupName { name, kind, service: 0, user: true }, now, out);
+                let name = StartupName { user: true, ..StartupName::later(name, NameUse::Unique) };
+                self.add_name(name, ALL_ADAPTERS, now, out);
             }
             NbtInput::LogOff => self.release_where(now, out, |held| held.of_user),
             NbtInput::AddressChanged { address, servers } => {

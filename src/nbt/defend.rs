@@ -48,17 +48,26 @@ impl NbtClient {
                 self.refuse_claim(packet, name, from, out);
             }
             Opcode::Release => {
-                let group = packet.additional.as_ref().and_then(|record| record.entries().next());
-                let group = group.is_some_and(|entry| entry.flags.is_group());
-                // Members of a group come and go.
-                if let Some(index) =
-                    self.find(name).filter(|&i| !group && !self.names[i].is_group())
+                let entry = packet.additional.as_ref().and_then(|record| record.entries().next());
+                // Members of a group come and go, and a rival that tells the subnet gives up its own claim.
+                let is_of_another = entry.is_some_and(|entry| {
+                    entry.flags.is_group() || broadcast && !self.has_address(entry.address)
+                });
+                if let Some(index) = self.held_for(name, from)
+                    && !is_of_another
+                    && !self.names[index].is_group()
                 {
                     self.obey_demand(index, *from.ip(), out);
                 }
             }
             _ => {}
         }
+    }
+
+    /// The name, if it is held on the side of this neighbour.
+    fn held_for(&self, name: &NetbiosName, from: SocketAddrV4) -> Option<usize> {
+        self.find_on(name, self.adapter_near(*from.ip()))
+            .filter(|&index| self.names[index].is_held())
     }
 
     /// Answers a query from the local table. A unicast query is always answered: it may be a server's
@@ -72,14 +81,13 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let (asked, name) = ((packet.id, packet.flags), &question.name);
-        if let Some(index) = self.find(name).filter(|&index| self.names[index].is_held()) {
+        if let Some(index) = self.held_for(name, from) {
             let flags = self.flags_of(index);
             let entry = |&address: &Ipv4Addr| NbEntry { flags, address };
-            let more = self.more_addresses.iter().filter(|_| !flags.is_group());
-            let entries: Vec<NbEntry> =
-                [&self.address].into_iter().chain(more).map(entry).collect();
+            let ((first, more), ttl) = (self.addresses_of(index), self.config.profile.name_ttl);
+            let entries = Vec::from_iter([&first].into_iter().chain(more).map(entry));
             self.reply(from, out, |buffer| {
-                compose::query_answer(question, asked, Responder::EndNode, 0, &entries, buffer);
+                compose::query_answer(question, asked, Responder::EndNode, ttl, &entries, buffer);
             });
         } else if !broadcast {
             let ((id, request), scope) = (asked, &question.scope);
@@ -102,14 +110,14 @@ impl NbtClient {
         else {
             return;
         };
-        let Some(index) = self.find(name).filter(|&index| self.names[index].is_held()) else {
+        let Some(index) = self.held_for(name, from) else {
             return;
         };
         let both_groups = claimed.flags.is_group() && self.names[index].is_group();
         if both_groups || name.as_bytes()[0] == b'*' || self.has_address(claimed.address) {
             return;
         }
-        let entry = NbEntry { flags: self.flags_of(index), address: self.address };
+        let entry = NbEntry { flags: self.flags_of(index), address: self.addresses_of(index).0 };
         let (id, scope) = (packet.id, &self.config.scope);
         self.reply(from, out, |buffer| {
             compose::registration_response(id, Rcode::Active, name, scope, 0, entry, buffer);
@@ -154,6 +162,15 @@ impl NbtClient {
         if *name != NetbiosName::ANY && self.find(name).is_none() {
             return;
         }
+        let (names, scope) = (self.status_names(), &self.config.scope);
+        let statistics = NodeStatistics::new(self.unit_id());
+        self.reply(from, out, |buffer| {
+            compose::node_status_response(id, name, scope, &names, &statistics, buffer);
+        });
+    }
+
+    /// The local names as a node status shows them.
+    pub(super) fn status_names(&self) -> Vec<NodeStatusName> {
         let node_type = self.node_type();
         let status = |held: &LocalName| NodeStatusName {
             name: held.name,
@@ -164,12 +181,7 @@ impl NbtClient {
         let shown = |held: &&LocalName| {
             held.state != NameState::Registering || held.phase == NamePhase::Release
         };
-        let names: Vec<NodeStatusName> = self.names.iter().filter(shown).map(status).collect();
-        let scope = &self.config.scope;
-        let statistics = NodeStatistics::new(self.unit_id());
-        self.reply(from, out, |buffer| {
-            compose::node_status_response(id, name, scope, &names, &statistics, buffer);
-        });
+        self.names.iter().filter(shown).map(status).collect()
     }
 
     /// The hardware address shown in node status answers: that of the simulated adapter, which is made of the

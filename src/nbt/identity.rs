@@ -32,6 +32,13 @@ pub struct StartupName {
     pub user: bool,
 }
 
+impl StartupName {
+    /// A name that a service claims when the host runs already.
+    pub(super) fn later(name: NetbiosName, kind: NameUse) -> StartupName {
+        StartupName { name, kind, service: 0, user: false }
+    }
+}
+
 /// Who a host is.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Identity {

@@ -12,18 +12,22 @@
 //! makes itself (RFC 1002 4.2.7: such an answer counts as a grant), redirects.
 
 mod cache;
+mod caller;
+mod calls;
 mod choice;
 mod client;
 mod defend;
 mod identity;
 mod name_table;
 mod profile;
+mod query;
 mod receive;
 mod refresh;
 mod register;
 mod release;
 mod resolve;
 mod servers;
+mod status;
 mod types;
 pub(crate) mod world;
 

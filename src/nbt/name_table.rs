@@ -1,7 +1,7 @@
 //! The table of local names: what each is, how it stands, and what is being done about it.
 
 use super::identity::StartupName;
-use super::types::{NameState, NameUse, Registrar};
+use super::types::{NameState, NameUse, NbtOutput, Registrar};
 use crate::base::SimTime;
 use crate::wire::NetbiosName;
 
@@ -14,6 +14,8 @@ pub(super) enum NamePhase {
     Claim,
     /// A registration request has been broadcast.
     ClaimBroadcast,
+    /// The overwrite demand that ends a broadcast claim has been sent.
+    Overwrite,
     /// A refresh request is at a server.
     Refresh,
     /// A refresh request is at the configured primary while another server is in use.
@@ -54,7 +56,9 @@ pub(super) struct LocalName {
     /// Servers that had it before.
     pub turns: u8,
     /// Times the request was sent to this server, or broadcast.
-    pub tries: u16,
+    pub tries: u8,
+    /// The adapter that has the name, or `ALL_ADAPTERS`.
+    pub adapter: u8,
     /// Which of the host's addresses the request is about.
     pub address: u8,
     /// Services that use the name.
@@ -72,6 +76,9 @@ pub(super) struct LocalName {
 /// A time to live without end.
 pub(super) const TTL_FOREVER: u32 = u32::MAX;
 
+/// Stands for an adapter where a name, or a query, is the whole host's.
+pub(super) const ALL_ADAPTERS: u8 = u8::MAX;
+
 impl LocalName {
     /// A name nobody has claimed yet.
     pub fn new(startup: StartupName) -> LocalName {
@@ -88,6 +95,7 @@ impl LocalName {
             server: 0,
             turns: 0,
             tries: 0,
+            adapter: ALL_ADAPTERS,
             address: 0,
             users: 1,
             service: startup.service,
@@ -123,6 +131,27 @@ impl LocalName {
             self.phase,
             NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release
         )
+    }
+
+    /// Whether the subnet is being asked for it.
+    pub fn is_claimed_by_broadcast(&self) -> bool {
+        matches!(self.phase, NamePhase::ClaimBroadcast | NamePhase::Overwrite)
+    }
+
+    /// Whether this adapter has it.
+    pub fn is_on(&self, adapter: u8) -> bool {
+        self.adapter == adapter || self.adapter == ALL_ADAPTERS || adapter == ALL_ADAPTERS
+    }
+
+    /// The adapter that has it, unless all do.
+    pub fn only_adapter(&self) -> Option<u8> {
+        (self.adapter != ALL_ADAPTERS).then_some(self.adapter)
+    }
+
+    /// The output that tells its state.
+    pub fn state_output(&self) -> NbtOutput {
+        let LocalName { name, kind, state, .. } = *self;
+        NbtOutput::NameState { name, kind, state, adapter: self.only_adapter() }
     }
 
     /// Whether it is a group.

@@ -42,6 +42,19 @@ pub struct NbtProfile {
     pub broadcast_timeout: SimDuration,
     /// Broadcasts of one request (BcastNameQueryCount).
     pub broadcast_tries: u8,
+    /// No wait follows every second broadcast: 0, 2, 2 and 4 s (measured on nmbd 4.17).
+    pub broadcasts_in_pairs: bool,
+    /// A broadcast request is heard on two sockets, and answered twice (measured on nmbd 4.17).
+    pub answers_twice: bool,
+    /// No server is told of, or asked for, the names of a local master browser (measured on nmbd 4.17).
+    pub master_names_by_broadcast: bool,
+    /// Whether shutting down releases names on the subnet too; nmbd tells its server only.
+    pub broadcasts_at_shutdown: bool,
+    /// Seconds of life that broadcast claims ask for, as captured.
+    pub broadcast_ttl: u32,
+    /// Seconds of life in its answers and its claims at a server, as captured. WINS grants its own renewal
+    /// interval instead (Q176505).
+    pub name_ttl: u32,
     /// Life of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
     pub cache_life: SimDuration,
     /// Names the cache holds at most; the one that would expire first makes room. Chosen: a client
@@ -74,7 +87,7 @@ pub struct NbtProfile {
     /// Between the starts of two services at boot. Not established; chosen as 1 s.
     pub service_spacing: SimDuration,
     /// Whether three unanswered broadcast claims are followed by one overwrite demand. RFC 1001 15.2.1
-    /// says so; not established for NetBT.
+    /// says so, and every captured Windows does it; the name is held one more wait later.
     pub overwrite_demand: bool,
     /// Whether a name held by broadcast only is claimed by broadcast again each time the servers are
     /// found silent again.
@@ -159,6 +172,12 @@ impl NbtProfile {
             server_tries: 3,
             broadcast_timeout: SimDuration::from_millis(750),
             broadcast_tries: 3,
+            broadcasts_in_pairs: false,
+            answers_twice: false,
+            master_names_by_broadcast: false,
+            broadcasts_at_shutdown: true,
+            broadcast_ttl: 300_000,
+            name_ttl: 300_000,
             cache_life: SimDuration::from_secs(660),
             cache_capacity: 256,
             initial_refresh: SimDuration::from_secs(960),
@@ -207,6 +226,45 @@ impl NbtProfile {
         }
     }
 
+    /// Windows for Workgroups 3.11 with TCP/IP-32 3.11b.
+    pub fn wfw() -> NbtProfile {
+        NbtProfile {
+            label: "wfw",
+            refresh_every: Some(SimDuration::from_mins(16)),
+            ..NbtProfile::w95()
+        }
+    }
+
+    /// Windows 98.
+    pub fn w98() -> NbtProfile {
+        NbtProfile { label: "w98", ands_subnets: false, ..NbtProfile::w95() }
+    }
+
+    /// Windows XP: as Windows 2000.
+    pub fn xp() -> NbtProfile {
+        NbtProfile { label: "xp", ..NbtProfile::w2k() }
+    }
+
+    /// Samba's nmbd 4.17 on its subnet, as measured. What it does when servers fail was not: that is as in
+    /// Windows 2000.
+    pub fn samba() -> NbtProfile {
+        NbtProfile {
+            label: "samba",
+            broadcast_timeout: SimDuration::from_secs(2),
+            broadcast_tries: 4,
+            broadcasts_in_pairs: true,
+            answers_twice: true,
+            master_names_by_broadcast: true,
+            broadcasts_at_shutdown: false,
+            broadcast_ttl: 0,
+            name_ttl: 259_200,
+            overwrite_demand: false,
+            service_spacing: SimDuration::ZERO,
+            release_refresh: None,
+            ..NbtProfile::w2k()
+        }
+    }
+
     /// Windows 2000.
     pub fn w2k() -> NbtProfile {
         NbtProfile {
@@ -225,13 +283,17 @@ impl NbtProfile {
     }
 
     /// The profile with this label: `nt35`, `nt351`, `nt40` (service pack 6), `nt40-spN`, `w95`, `w2k`,
-    /// `w2k3`.
+    /// `w2k3`, `wfw`, `w98`, `xp`, `samba`.
     pub fn named(label: &str) -> Option<NbtProfile> {
         Some(match label {
             "nt35" => NbtProfile::nt35(),
             "nt351" => NbtProfile::nt351(),
             "nt40" => NbtProfile::nt40(6),
             "w95" => NbtProfile::w95(),
+            "wfw" => NbtProfile::wfw(),
+            "w98" => NbtProfile::w98(),
+            "xp" => NbtProfile::xp(),
+            "samba" => NbtProfile::samba(),
             "w2k" => NbtProfile::w2k(),
             "w2k3" => NbtProfile::w2k3(),
             _ => match label.strip_prefix("nt40-sp")?.parse() {

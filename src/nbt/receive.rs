@@ -5,7 +5,7 @@
 
 use super::client::NbtClient;
 use super::name_table::NamePhase;
-use super::resolve::QueryPhase;
+use super::query::QueryPhase;
 use super::types::NbtOutput;
 use crate::base::{Outbox, SimTime};
 use crate::wire::NetbiosName;
@@ -52,6 +52,9 @@ impl NbtClient {
         }
         if !packet.flags.is_response() {
             self.receive_request(packet, &name, source, broadcast, out);
+            if broadcast && self.config.profile.answers_twice {
+                self.receive_request(packet, &name, source, broadcast, out);
+            }
         } else if broadcast {
             self.receive_demand(packet, &name, from, out);
         } else if !self.receive_answer(packet, &name, from, now, out)
@@ -71,7 +74,10 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) -> bool {
         match packet.flags.opcode() {
-            Opcode::Query => self.receive_query_answer(packet, name, from, now, out),
+            Opcode::Query => {
+                self.receive_query_answer(packet, name, from, now, out)
+                    || self.receive_status(packet, name, out)
+            }
             Opcode::Wack => self.receive_wack(packet, name, from, now),
             Opcode::Registration
             | Opcode::MultihomedRegistration
@@ -101,7 +107,7 @@ impl NbtClient {
             self.release_answered(index, accepted, now, out);
         } else if !accepted {
             self.was_refused(index, rcode, from, now, out);
-        } else if self.names[index].phase == NamePhase::ClaimBroadcast {
+        } else if self.names[index].is_claimed_by_broadcast() {
             return false; // nobody on the subnet grants names
         } else {
             let ttl = packet.answer.as_ref().map_or(0, |record| record.ttl);
@@ -112,14 +118,14 @@ impl NbtClient {
 
     /// The name whose outstanding request has this id and may be answered by `from`.
     fn outstanding_name(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
-        let index = self.find(name)?;
+        let index = self.names.iter().position(|held| held.id == id && held.name == *name)?;
         let held = &self.names[index];
         let may_answer = if held.asks_server() {
             self.server_list()[usize::from(held.server)] == from
         } else {
-            held.phase == NamePhase::ClaimBroadcast
+            held.is_claimed_by_broadcast()
         };
-        (held.id == id && may_answer).then_some(index)
+        may_answer.then_some(index)
     }
 
     /// The query whose outstanding request has this id and may be answered by `from`.

@@ -6,15 +6,12 @@
 use super::client::NbtClient;
 use super::name_table::{NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
-use super::servers::{ServerStanding, patience};
+use super::servers::{ServerStanding, wait_after};
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::name_service::compose::{self, Claim};
 use crate::wire::name_service::{NbFlags, NodeType, Rcode};
 use std::net::Ipv4Addr;
-
-/// Seconds a client asks for; WINS grants its own renewal interval instead (Q176505).
-const TTL_ASKED: u32 = 300_000;
 
 /// Duplicate name seen while claiming it (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
@@ -36,7 +33,7 @@ impl NbtClient {
         held.claim_again = false;
         held.failed = false;
         held.address = 0;
-        match (held.is_by_broadcast(), self.node_type()) {
+        match (held.is_by_broadcast(), self.claims_as(index)) {
             (_, NodeType::B) | (false, NodeType::M) => {
                 self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out)
             }
@@ -101,11 +98,12 @@ impl NbtClient {
     pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
-        held.timer = now + patience(profile, !held.asks_server()).1;
+        held.timer = now + wait_after(profile, !held.asks_server(), held.tries);
         let held = &self.names[index];
-        let multihomed = !held.is_group() && !self.more_addresses.is_empty();
+        let multihomed = !self.addresses_of(index).1.is_empty();
         let write = match held.phase {
             NamePhase::Release | NamePhase::ReleaseBroadcast => release,
+            NamePhase::Overwrite => compose::overwrite,
             NamePhase::Refresh | NamePhase::Probe if profile.refresh_opcode_9 => {
                 compose::refresh_alternate
             }
@@ -115,10 +113,13 @@ impl NbtClient {
             NamePhase::Claim | NamePhase::ClaimBroadcast | NamePhase::Idle => compose::registration,
         };
         if held.asks_server() {
-            let claim = self.claim_of(index, self.address_at(held.address.into()), false);
+            let position = held.only_adapter().unwrap_or(held.address);
+            let claim = self.claim_of(index, self.address_at(position.into()), false);
             self.send(self.server_list()[usize::from(held.server)], out, |to| write(&claim, to));
         } else {
-            self.broadcast(out, |from, to| write(&self.claim_of(index, from, true), to));
+            self.broadcast(held.adapter, out, |from, to| {
+                write(&self.claim_of(index, from, true), to)
+            });
         }
     }
 
@@ -137,14 +138,14 @@ impl NbtClient {
 
     /// What a packet about this name says.
     pub(super) fn claim_of(&self, index: usize, address: Ipv4Addr, broadcast: bool) -> Claim<'_> {
-        let held = &self.names[index];
+        let (held, profile) = (&self.names[index], &self.config.profile);
         Claim {
             id: held.id,
             name: &held.name,
             scope: &self.config.scope,
             nb_flags: NbFlags::new(held.is_group(), self.node_type()),
             address,
-            ttl: TTL_ASKED,
+            ttl: if broadcast { profile.broadcast_ttl } else { profile.name_ttl },
             broadcast,
         }
     }
@@ -181,10 +182,24 @@ impl NbtClient {
         if self.config.profile.single_server_stays_b && self.server_count() == 1 {
             self.choice.given_up = true;
         }
-        match self.node_type() {
+        match self.claims_as(index) {
             NodeType::H => self.claim_unheard(index, now, out),
             _ => self.retry_later(index, now),
         }
+    }
+
+    /// All requests of a broadcast claim went unanswered.
+    pub(super) fn claim_unopposed(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        if !self.config.profile.overwrite_demand {
+            return self.claimed_by_broadcast(index, now, out);
+        }
+        (self.names[index].phase, self.names[index].tries) = (NamePhase::Overwrite, 0);
+        self.send_request(index, now, out);
     }
 
     /// Nobody refused the broadcast claim.
@@ -194,14 +209,9 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        if self.config.profile.overwrite_demand {
-            self.broadcast(out, |from, buffer| {
-                compose::overwrite(&self.claim_of(index, from, true), buffer);
-            });
-        }
         self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
         self.set_refresh_timers();
-        if self.node_type() == NodeType::M && self.can_ask(now) {
+        if self.claims_as(index) == NodeType::M && self.can_ask(now) {
             self.ask_server(index, NamePhase::Claim, self.choice.current, now, out);
         } else {
             self.retry_later(index, now);
@@ -216,13 +226,14 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
+        let more = self.addresses_of(index).1.len();
         let held = &mut self.names[index];
         let (server, phase) = (held.server, held.phase);
         // RFC 1002 4.2.5: a time to live of zero is without end.
         let ttl_min = self.config.profile.ttl_min.secs().min(u64::from(u32::MAX)) as u32;
         held.ttl = if ttl == 0 { TTL_FOREVER } else { ttl.max(ttl_min) };
         held.granted_at = now;
-        if !held.is_group() && usize::from(held.address) < self.more_addresses.len() {
+        if usize::from(held.address) < more {
             // The name is held from the first address on: the server asks there whether the next one is of
             // the same host.
             held.address += 1;
@@ -283,7 +294,7 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let phase = self.names[index].phase;
-        let from_server = phase != NamePhase::ClaimBroadcast;
+        let from_server = self.names[index].asks_server();
         match rcode {
             Rcode::ServerFailure | Rcode::FormatError | Rcode::Unsupported if from_server => {
                 self.server_failed(index, now, out);
@@ -315,6 +326,7 @@ impl NbtClient {
         let name = held.name;
         self.set_state(index, NameState::Conflict, out);
         out.push(NbtOutput::Event { id: event, name, from });
+        self.tell_refused(index, from, out);
         self.set_refresh_timers();
     }
 

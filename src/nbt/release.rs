@@ -27,7 +27,7 @@ impl NbtClient {
         held.failed = false;
         held.address = 0;
         let known =
-            held.is_held() || matches!(held.phase, NamePhase::Claim | NamePhase::ClaimBroadcast);
+            held.is_held() || held.phase == NamePhase::Claim || held.is_claimed_by_broadcast();
         if known && held.state != NameState::Conflict {
             self.restart_release(index, now, out);
         } else {
@@ -42,26 +42,35 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let can_ask = self.can_ask(now);
+        let can_ask = self.can_ask(now) && self.claims_as(index) != NodeType::B;
         // `nbtstat -RR` releases at every server, beginning with the configured primary (Q247559).
         let server = match self.names[index].after_release {
             AfterRelease::Remove => self.choice.current,
             AfterRelease::ClaimAgain => 0,
         };
-        match self.node_type() {
+        match self.releases_as(index) {
             NodeType::P | NodeType::H if can_ask => {
                 self.ask_server(index, NamePhase::Release, server, now, out);
             }
             NodeType::P => self.released(index, now, out),
             NodeType::M if can_ask => {
                 // Both ways: one demand on the subnet, then the request at the server.
-                self.broadcast(out, |from, to| release(&self.claim_of(index, from, true), to));
+                let adapter = self.names[index].adapter;
+                self.broadcast(adapter, out, |from, to| {
+                    release(&self.claim_of(index, from, true), to)
+                });
                 self.ask_server(index, NamePhase::Release, server, now, out);
             }
             NodeType::B | NodeType::M | NodeType::H => {
                 self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
             }
         }
+    }
+
+    /// By which procedure a name is released now.
+    fn releases_as(&self, index: usize) -> NodeType {
+        let tells_subnet = self.is_running() || self.config.profile.broadcasts_at_shutdown;
+        if tells_subnet { self.claims_as(index) } else { NodeType::P }
     }
 
     /// The server took a release (`accepted`), or refused it or kept silent.
@@ -72,9 +81,9 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let count = self.server_count();
+        let (count, more) = (self.server_count(), self.addresses_of(index).1.len());
         let held = &mut self.names[index];
-        if accepted && !held.is_group() && usize::from(held.address) < self.more_addresses.len() {
+        if accepted && usize::from(held.address) < more {
             held.address += 1;
             self.turn_to(index, self.names[index].server, now, out);
         } else if held.after_release == AfterRelease::ClaimAgain && held.turns + 1 < count {
@@ -83,7 +92,7 @@ impl NbtClient {
             self.turn_to(index, (self.names[index].server + 1) % count, now, out);
         } else if !accepted
             && held.after_release == AfterRelease::Remove
-            && self.node_type() == NodeType::H
+            && self.releases_as(index) == NodeType::H
         {
             self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
         } else {

@@ -3,12 +3,14 @@
 
 use super::cache::CacheEntry;
 use super::client::NbtClient;
-use super::servers::{ServerStanding, patience};
+use super::query::{Asker, Query, QueryPhase};
+use super::servers::{ServerStanding, tries_of, wait_after};
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
-use crate::wire::NetbiosName;
+use crate::wire::name_calls::NameReply;
 use crate::wire::name_service::compose;
-use crate::wire::name_service::{NodeType, ResourceRecord};
+use crate::wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord};
+use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
 
 /// Look-ups outstanding at most. Chosen: programs of one host wait for far fewer at a time.
@@ -17,77 +19,16 @@ pub const QUERIES_MAX: usize = 256;
 /// Addresses an answer can hold: what WINS keeps for a name.
 pub const ADDRESSES_MAX: usize = 25;
 
-/// Where a query stands.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum QueryPhase {
-    /// A request is at a server.
-    Ask,
-    /// A server said no; the query waits before it goes on (Q219357).
-    Wait,
-    /// A request has been broadcast.
-    Broadcast,
-    /// Another query for the same name is on its way; its answer serves.
-    Follow,
-}
-
-/// A look-up on its way.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Query {
-    pub request: u32,
-    pub name: NetbiosName,
-    pub phase: QueryPhase,
-    /// The server in use was silent in this query.
-    current_failed: bool,
-    /// Some server has answered this query, if only with no.
-    heard: bool,
-    /// A server has been asked.
-    asked: bool,
-    pub id: u16,
-    pub server: u8,
-    turns: u8,
-    tries: u16,
-    pub timer: SimTime,
-    started: SimTime,
-}
-
-impl Query {
-    /// The output that ends this query.
-    pub fn answer(&self, resolution: Resolution, source: Answered) -> NbtOutput {
-        let Query { request, name, started, .. } = *self;
-        NbtOutput::Resolved { request, name, resolution, source, started }
-    }
-}
-
 impl NbtClient {
     /// Begins a look-up, and ends it at once where no packet is needed.
-    pub(super) fn resolve(
-        &mut self,
-        request: u32,
-        name: NetbiosName,
-        now: SimTime,
-        out: &mut Outbox<NbtOutput>,
-    ) {
-        let mut query = Query {
-            request,
-            name,
-            phase: QueryPhase::Follow,
-            current_failed: false,
-            heard: false,
-            asked: false,
-            id: 0,
-            server: 0,
-            turns: 0,
-            tries: 0,
-            timer: SimTime::MAX,
-            started: now,
-        };
+    pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let nobody = (Resolution::NotFound, Answered::Nobody);
-        let known = if self.is_running() { self.known(&name, now, out) } else { Some(nobody) };
+        let known = if self.is_running() { self.known(&query, now, out) } else { Some(nobody) };
         let is_full = self.queries.len() >= QUERIES_MAX;
         if let Some((resolution, source)) = known.or(is_full.then_some(nobody)) {
-            return out.push(query.answer(resolution, source));
+            return self.answer(&query, resolution, source, now, out);
         }
-        let leads = !self.queries.iter().any(|other| other.name == name);
+        let leads = !self.queries.iter().any(|other| other.goes_with(&query));
         if leads {
             query.id = self.new_id();
         }
@@ -100,13 +41,14 @@ impl NbtClient {
     /// What the host knows by itself.
     fn known(
         &mut self,
-        name: &NetbiosName,
+        Query { name, adapter, .. }: &Query,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) -> Option<(Resolution, Answered)> {
         let own = |index: &usize| self.names[*index].is_held() && !self.names[*index].is_group();
-        if self.find(name).filter(own).is_some() {
-            return Some((found(self.address, &self.more_addresses, false, out), Answered::Local));
+        if let Some(index) = self.find_on(name, *adapter).filter(own) {
+            let (first, more) = self.addresses_of(index);
+            return Some((found(first, more, false, out), Answered::Local));
         }
         let entry = self.cache.get(name, now)?;
         Some((found(entry.first, &entry.more, entry.group, out), Answered::Cache))
@@ -114,7 +56,7 @@ impl NbtClient {
 
     /// Sends a query on its way from the beginning.
     fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        match self.node_type() {
+        match self.resolves_as(&self.queries[index].name) {
             NodeType::B | NodeType::M => self.ask(index, None, now, out),
             NodeType::P | NodeType::H => self.query_servers(index, now, out),
         }
@@ -145,11 +87,11 @@ impl NbtClient {
         let (query, config) = (&mut self.queries[index], &self.config);
         let to_all = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
-        query.timer = now + patience(&config.profile, to_all).1;
-        let Query { id, name, server, .. } = *query;
+        query.timer = now + wait_after(&config.profile, to_all, query.tries);
+        let Query { id, name, server, adapter, .. } = *query;
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
         match to_all {
-            true => self.broadcast(out, |_, buffer| write(buffer)),
+            true => self.broadcast(adapter, out, |_, buffer| write(buffer)),
             false => self.send(self.server_list()[usize::from(server)], out, write),
         }
     }
@@ -157,15 +99,15 @@ impl NbtClient {
     /// The wait of a query ended.
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
-        let (tries, _) = patience(&self.config.profile, query.phase == QueryPhase::Broadcast);
-        let asks_next = self.node_type() == NodeType::M;
+        let tries = tries_of(&self.config.profile, query.phase == QueryPhase::Broadcast);
+        let asks_next = self.resolves_as(&query.name) == NodeType::M;
         match query.phase {
             QueryPhase::Wait => self.query_next(index, now, out),
             QueryPhase::Follow => self.queries[index].timer = SimTime::MAX,
             _ if query.tries < tries => self.send_query(index, now, out),
             QueryPhase::Ask => self.query_unanswered(index, now, out),
             QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
-            QueryPhase::Broadcast => self.not_found(index, out),
+            QueryPhase::Broadcast => self.not_found(index, now, out),
         }
     }
 
@@ -202,21 +144,21 @@ impl NbtClient {
     }
 
     fn servers_are_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.node_type() == NodeType::H {
+        if self.resolves_as(&self.queries[index].name) == NodeType::H {
             self.ask(index, None, now, out);
         } else {
-            self.not_found(index, out);
+            self.not_found(index, now, out);
         }
     }
 
-    fn not_found(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
+    fn not_found(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
         let source = match query.phase {
             QueryPhase::Broadcast => Answered::Broadcast,
             _ if query.asked => Answered::Wins(self.server_list()[usize::from(query.server)]),
             _ => Answered::Nobody,
         };
-        self.finish(index, Resolution::NotFound, source, out);
+        self.finish(index, Resolution::NotFound, source, now, out);
     }
 
     /// Ends all queries for the name of this one.
@@ -225,18 +167,60 @@ impl NbtClient {
         index: usize,
         resolution: Resolution,
         source: Answered,
+        now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let name = self.queries[index].name;
-        self.queries.retain(|query| {
-            let ends = query.name == name;
-            if ends {
-                out.push(query.answer(resolution, source));
-            }
-            !ends
-        });
+        let ended = self.queries[index];
+        while let Some(index) = self.queries.iter().position(|query| query.goes_with(&ended)) {
+            let query = self.queries.remove(index);
+            self.answer(&query, resolution, source, now, out);
+        }
         if self.queries.is_empty() {
             self.queries = Vec::new(); // a client at rest is small
+        }
+    }
+
+    /// Tells whoever waits for a look-up what it came to.
+    pub(super) fn answer(
+        &mut self,
+        query: &Query,
+        resolution: Resolution,
+        source: Answered,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Query { name, started, .. } = *query;
+        match query.asker {
+            Asker::Program(request) => {
+                out.push(NbtOutput::Resolved { request, name, resolution, source, started })
+            }
+            Asker::Service(request) => {
+                let addresses = resolution.addresses(out).collect();
+                let group = matches!(resolution, Resolution::Found { group: true, .. });
+                let by_broadcast = match source {
+                    Answered::Cache => {
+                        self.cache.get(&name, now).is_some_and(|entry| entry.by_broadcast)
+                    }
+                    source => source == Answered::Broadcast,
+                };
+                out.push(
+                    NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
+                );
+            }
+            Asker::DomainList(request) => {
+                let masters = Vec::from_iter(resolution.addresses(out));
+                self.ask_domain_masters(request, &masters, now, out);
+            }
+        }
+    }
+
+    /// Puts an answer into the cache, unless the next one may well be another: masters change at every election.
+    pub(super) fn remember(&mut self, entry: CacheEntry, now: SimTime) {
+        let name = entry.name;
+        if name.suffix() != Suffix::LOCAL_MASTER && name != NetbiosName::ALL_DOMAIN_MASTERS {
+            let profile = &self.config.profile;
+            let entry = CacheEntry { expires: now + profile.cache_life, ..entry };
+            self.cache.put(entry, profile.cache_capacity, now);
         }
     }
 
@@ -244,9 +228,8 @@ impl NbtClient {
     pub(super) fn restart_queries(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         // By name, because a query that nobody can be asked about ends at once and takes others along.
         let leads = self.queries.iter().filter(|query| query.phase != QueryPhase::Follow);
-        let names: Vec<NetbiosName> = leads.map(|query| query.name).collect();
-        for name in names {
-            let Some(index) = self.queries.iter().position(|query| query.name == name) else {
+        for lead in Vec::from_iter(leads.copied()) {
+            let Some(index) = self.queries.iter().position(|query| query.goes_with(&lead)) else {
                 continue;
             };
             let query = &mut self.queries[index];
@@ -265,7 +248,10 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let by_server = self.queries[index].phase == QueryPhase::Ask;
-        let mut entries = record.entries().take(ADDRESSES_MAX);
+        let name = self.queries[index].name;
+        let most =
+            if name == NetbiosName::ALL_DOMAIN_MASTERS { ENTRIES_MAX } else { ADDRESSES_MAX };
+        let mut entries = record.entries().take(most);
         let Some(first) = entries.next() else {
             return;
         };
@@ -275,11 +261,11 @@ impl NbtClient {
         let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
         let (group, first) = (first.flags.is_group(), first.address);
         let resolution = found(first, &more, group, out);
-        let expires = now + self.config.profile.cache_life;
-        let entry = CacheEntry { name: self.queries[index].name, expires, group, first, more };
-        self.cache.put(entry, self.config.profile.cache_capacity, now);
+        let entry =
+            CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
+        self.remember(entry, now);
         let source = if by_server { Answered::Wins(from) } else { Answered::Broadcast };
-        self.finish(index, resolution, source, out);
+        self.finish(index, resolution, source, now, out);
     }
 
     /// A query's server said no.
@@ -325,7 +311,7 @@ fn found(
     group: bool,
     out: &mut Outbox<NbtOutput>,
 ) -> Resolution {
-    let all = std::iter::once(&first).chain(more).take(ADDRESSES_MAX);
+    let all = std::iter::once(&first).chain(more).take(ENTRIES_MAX);
     let addresses = out.write(|buffer| all.for_each(|one| buffer.extend_from_slice(&one.octets())));
-    Resolution::Found { first, count: (1 + more.len()).min(ADDRESSES_MAX) as u8, addresses, group }
+    Resolution::Found { first, count: (1 + more.len()).min(ENTRIES_MAX) as u8, addresses, group }
 }

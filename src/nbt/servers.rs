@@ -107,11 +107,17 @@ impl ServerChoice {
     }
 }
 
-/// How often a request is broadcast, or sent to a server, and how long each is waited for.
-pub(super) fn patience(profile: &NbtProfile, broadcast: bool) -> (u16, SimDuration) {
+/// How often a request is broadcast, or sent to a server.
+pub(super) fn tries_of(profile: &NbtProfile, broadcast: bool) -> u8 {
+    if broadcast { profile.broadcast_tries } else { profile.server_tries }
+}
+
+/// How long an answer is waited for after a request was sent so many times.
+pub(super) fn wait_after(profile: &NbtProfile, broadcast: bool, sent: u8) -> SimDuration {
     match broadcast {
-        true => (profile.broadcast_tries.into(), at_least(profile.broadcast_timeout)),
-        false => (profile.server_tries.into(), at_least(profile.server_timeout)),
+        true if profile.broadcasts_in_pairs && sent.is_multiple_of(2) => SimDuration::ZERO,
+        true => at_least(profile.broadcast_timeout),
+        false => at_least(profile.server_timeout),
     }
 }
 

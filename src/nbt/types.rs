@@ -1,7 +1,8 @@
 //! What goes into the client and what comes out of it.
 
 use super::profile::NbtProfile;
-use crate::base::{ByteRange, SimTime};
+use crate::base::{ByteRange, Outbox, SimTime};
+use crate::wire::name_calls::{NameCall, NameReply};
 use crate::wire::name_service::{NamePacket, NodeType};
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -25,6 +26,13 @@ pub struct NbtConfig {
     pub node_type: Option<NodeType>,
     /// The NetBIOS scope; names in other scopes do not exist.
     pub scope: ScopeId,
+}
+
+impl NbtConfig {
+    /// A version with nothing else set up but, perhaps, its node type.
+    pub fn new(profile: NbtProfile, node_type: Option<NodeType>) -> NbtConfig {
+        NbtConfig { profile, node_type, scope: ScopeId::none() }
+    }
 }
 
 /// What can happen to the client.
@@ -69,6 +77,8 @@ pub enum NbtInput<'a> {
         /// The name.
         name: NetbiosName,
     },
+    /// The service that lives on names, the browser, asks something; [`NbtOutput::Reply`] answers.
+    Call(NameCall),
     /// A user logs on: claims the user's name with suffix 03.
     LogOn {
         /// The user; the suffix does not matter.
@@ -158,8 +168,19 @@ pub enum Resolution {
     NotFound,
 }
 
+impl Resolution {
+    /// The addresses found, which stand in the outbox that it came in.
+    pub fn addresses(self, out: &Outbox<NbtOutput>) -> impl Iterator<Item = Ipv4Addr> {
+        let bytes = match self {
+            Resolution::Found { addresses, .. } => out.bytes(addresses),
+            Resolution::NotFound => &[],
+        };
+        bytes.as_chunks::<4>().0.iter().map(|&octets| octets.into())
+    }
+}
+
 /// What the client asks of the world, or tells it.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NbtOutput {
     /// Send a datagram from UDP port 137.
     Send {
@@ -196,7 +217,11 @@ pub enum NbtOutput {
         kind: NameUse,
         /// The state from now on.
         state: NameState,
+        /// The adapter that has it, unless all do.
+        adapter: Option<u8>,
     },
+    /// What came of an [`NbtInput::Call`].
+    Reply(Box<NameReply>),
     /// Another server is in use.
     ServerSwitched {
         /// The server until now.
@@ -216,6 +241,12 @@ pub enum NbtOutput {
     },
     /// The shutdown is complete: nothing more will be sent.
     Stopped,
+}
+
+impl From<NameReply> for NbtOutput {
+    fn from(reply: NameReply) -> NbtOutput {
+        NbtOutput::Reply(Box::new(reply))
+    }
 }
 
 /// A local name and its state.

@@ -92,7 +92,7 @@ pub struct LinkPlan {
     pub medium: MediumConfig,
 }
 
-/// Which Windows a host behaves like.
+/// Which system a host behaves like.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum HostProfile {
     /// Windows NT 3.5 with this service pack (0 to 3).
@@ -116,6 +116,47 @@ pub enum HostProfile {
     W2k3,
     /// Windows 95.
     W95,
+    /// Windows for Workgroups 3.11 with TCP/IP-32.
+    Wfw,
+    /// Windows 98.
+    W98,
+    /// Windows XP.
+    Xp,
+    /// Samba 4.17 on Linux.
+    Samba,
+}
+
+impl HostProfile {
+    /// Why it cannot run a service that came with Microsoft's servers; `None` if it
+    /// is one of those.
+    pub fn lacks(self, service: &str) -> Option<String> {
+        use HostProfile::*;
+        match self {
+            Nt35 { .. } | Nt351 { .. } | Nt40 { .. } | W2k | W2k3 => None,
+            Wfw | W95 | W98 | Xp => Some(format!("{self} has no {service}")),
+            Samba => {
+                Some(format!("no {service} is modelled for Samba: put it on a Windows server"))
+            }
+        }
+    }
+}
+
+impl std::fmt::Display for HostProfile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (name, sp) = match *self {
+            HostProfile::Nt35 { sp } => ("NT 3.5", sp),
+            HostProfile::Nt351 { sp } => ("NT 3.51", sp),
+            HostProfile::Nt40 { sp } => ("NT 4.0", sp),
+            HostProfile::W2k => ("Windows 2000", 0),
+            HostProfile::W2k3 => ("Server 2003", 0),
+            HostProfile::W95 => ("Windows 95", 0),
+            HostProfile::Wfw => ("Windows for Workgroups", 0),
+            HostProfile::W98 => ("Windows 98", 0),
+            HostProfile::Xp => ("Windows XP", 0),
+            HostProfile::Samba => ("Samba", 0),
+        };
+        if sp == 0 { f.write_str(name) } else { write!(f, "{name} SP{sp}") }
+    }
 }
 
 /// What the hosts of one entry of the file share.
@@ -163,7 +204,7 @@ impl GroupPlan {
     /// What a server of this kind works on.
     pub fn hardware(&self) -> HardwareSpec {
         let tcp = match self.profile {
-            HostProfile::W2k | HostProfile::W2k3 => TcpConfig::W2K,
+            HostProfile::W2k | HostProfile::W2k3 | HostProfile::Xp => TcpConfig::W2K,
             _ => TcpConfig::NT40,
         };
         HardwareSpec { cpu: self.cpu, disk: self.disk, tcp }

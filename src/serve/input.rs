@@ -10,8 +10,8 @@ use crate::base::{Now, SimDuration, Streams};
 use crate::nameserver::{Effects, NameHost};
 use crate::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
 use crate::wins::{LoadedStore, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer};
+use crate::wire::NameError;
 use crate::wire::name_service::NodeType;
-use crate::wire::{NameError, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -102,7 +102,7 @@ pub fn served_host(
     // Services of a program start together.
     profile.service_spacing = SimDuration::ZERO;
     let node_type = Some(NodeType::P);
-    let config = Arc::new(NbtConfig { profile, node_type, scope: ScopeId::none() });
+    let config = Arc::new(NbtConfig::new(profile, node_type));
     let first_id = streams.stream("serve/host").next_u64() as u16;
     let address = settings.listen;
     let netbt = NbtClient::new(config, &identity, &[address], Arc::new([address]), first_id);

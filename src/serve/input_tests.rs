@@ -8,6 +8,7 @@ use crate::base::{Outbox, SimDuration, SimTime, WallTime};
 use crate::nameserver::{Scratch, Turned};
 use crate::nbt::NbtOutput;
 use crate::wins::{Observation, StoreOp, WinsOutput, WinsStore};
+use crate::wire::ScopeId;
 use crate::wire::name_service::compose::{self, Claim};
 use crate::wire::name_service::{NamePacket, NbFlags, Opcode, Rcode};
 use crate::wire::{NetbiosName, Suffix};

@@ -12,6 +12,7 @@ use crate::base::SimTime;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::{KeyPath, Value};
 use crate::wire::NetbiosName;
+use crate::wire::name_calls::{NameCall, NameReply};
 use crate::wire::name_service::NodeType;
 use std::any::Any;
 use std::fmt::Debug;
@@ -151,6 +152,12 @@ pub enum HostNotice {
         /// Its state.
         state: NameIs,
     },
+    /// A service asks something of the names at the host's own addresses.
+    NameCall(NameCall),
+    /// What came of it.
+    NameReply(NameReply),
+    /// Whether the host is the primary controller of its domain from now on, also after its next start.
+    PrimaryController(bool),
     /// What the network says of itself: its name servers, and how names are resolved there (RFC 2132 8.7).
     Network {
         /// The primary first.

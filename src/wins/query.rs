@@ -3,6 +3,9 @@
 //! Normal groups answer 255.255.255.255 in every state. A 1C list starts with the holder of the 1B name,
 //! then the members registered here in the order of their registration, then the others (Q167365, Q140064,
 //! Q135922). The asker's subnet does not matter: the client picks (Q231305).
+//!
+//! `*<1B>` answers the holders of all 1B names. That is how Samba's server gives out the list which
+//! Microsoft's gives out by RPC only; there is no RPC here, so every version answers it.
 
 use super::io::{Observation, RequestKind, WinsOutput};
 use super::record::{NameKind, NameRecord, RecordState};
@@ -11,9 +14,9 @@ use super::server::WinsServer;
 use crate::base::{Now, Outbox};
 use crate::wire::name_service::compose::Responder;
 use crate::wire::name_service::{
-    NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
+    ENTRIES_MAX, NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
 };
-use crate::wire::{ScopeId, Suffix};
+use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Addresses in an answer: 25, the 1B holder included (Q140064).
@@ -62,24 +65,36 @@ impl WinsServer {
             return;
         }
         let Question { name, scope, .. } = question;
+        let masters = self.masters_asked_for(question, now);
         let answer = self.resolve(question, now);
+        let entries = answer.as_ref().map_or(&masters[..], AnswerAddresses::as_slice);
         let (id, responder) = (packet.id, Responder::Server);
-        let bytes = out.write(|buf| match &answer {
-            Some(answer) => {
-                let (ttl, entries) = (self.core.profile.query_ttl, answer.as_slice());
+        let bytes = out.write(|buf| match entries {
+            [_, ..] => {
+                let ttl = self.core.profile.query_ttl;
                 let asked = (id, packet.flags);
                 compose::query_answer(question, asked, responder, ttl, entries, buf);
             }
-            None => {
+            [] => {
                 let (code, flags) = (Rcode::NameError, packet.flags);
                 compose::negative_query_response(id, responder, code, name, scope, flags, buf);
             }
         });
         out.push(WinsOutput::Send { to: from, bytes, after_commit: false });
-        let (request, positive) = (RequestKind::Query, answer.is_some());
+        let (request, positive) = (RequestKind::Query, !entries.is_empty());
         let group = answer.is_some_and(|answer| answer.flags.is_group());
         self.core.counters.answered(request, group, positive);
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
+    }
+
+    /// The holders of all 1B names, if that is the question.
+    fn masters_asked_for(&mut self, question: &Question, now: Now) -> Vec<NbEntry> {
+        if question.name != NetbiosName::ALL_DOMAIN_MASTERS || !question.scope.is_none() {
+            return Vec::new();
+        }
+        let flags = NbFlags::new(false, NodeType::B);
+        let masters = self.domain_masters(now).iter().take(ENTRIES_MAX);
+        masters.map(|&(_, address)| NbEntry { flags, address }).collect()
     }
 
     fn resolve(&mut self, question: &Question, now: Now) -> Option<AnswerAddresses> {

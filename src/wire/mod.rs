@@ -9,6 +9,7 @@ pub mod datagram;
 pub mod discovery;
 pub mod mailslot;
 mod name;
+pub mod name_calls;
 pub mod name_service;
 pub mod replication;
 mod written_name;

@@ -98,6 +98,9 @@ impl NetbiosName {
     /// The name every host accepts in node status requests: `*` and fifteen zero bytes (RFC 1002 4.2.17).
     pub const ANY: NetbiosName = NetbiosName([b'*', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 
+    /// `*<1B>`: asks a name server for the holders of all 1B names, as Samba's domain masters do.
+    pub const ALL_DOMAIN_MASTERS: NetbiosName = NetbiosName::ANY.with_suffix(Suffix::DOMAIN_MASTER);
+
     /// The name with exactly these bytes.
     pub const fn from_bytes(bytes: [u8; 16]) -> NetbiosName {
         NetbiosName(bytes)

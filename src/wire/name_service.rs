@@ -24,6 +24,9 @@ use thiserror::Error;
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
 
+/// Addresses that fit into an answer without scope of 576 bytes, headers of IP and UDP included (RFC 1002 6).
+pub const ENTRIES_MAX: usize = 82;
+
 /// What a message asks for, bits 14 to 11 of the flags word.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Opcode {

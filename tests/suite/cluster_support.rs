@@ -131,8 +131,7 @@ fn net_bt(
     who: Result<Identity, NameError>,
     servers: &[Ipv4Addr],
 ) -> NbtInstall {
-    let config =
-        NbtConfig { profile: NbtProfile::w2k(), node_type: kind, scope: Default::default() };
+    let config = NbtConfig::new(NbtProfile::w2k(), kind);
     let (config, servers): (Arc<_>, Arc<[_]>) = (config.into(), servers.into());
     let plain = (config.clone(), servers.clone());
     NbtInstall { config, identity: who.expect("names"), servers, plain }

@@ -522,7 +522,7 @@ error: bad value `nt4` for `profile`
   case.toml:12:11
    12 | profile = "nt4"
       |           ^^^^^ no such word; did you mean `nt40`?
-  write one of: nt40, w2k, w2k3, w95, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
+  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
 1 mistake in 1 file
 "#,
     );
@@ -1379,7 +1379,7 @@ error: bad value `nt4` for `profile`
   case.toml:15:8
    15 | cure = ["host.wins-a.profile=nt4"]
       |        ^^^^^^^^^^^^^^^^^^^^^^^^^^^ no such word; did you mean `nt40`?
-  write one of: nt40, w2k, w2k3, w95, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
+  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
 1 mistake in 1 file
 "#,
     );

@@ -69,7 +69,15 @@ static DOUBLING: [SimDuration; 4] = secs([4, 8, 16, 32]);
 /// First try and four repetitions (Q147872).
 static EVERY_TWO: [SimDuration; 5] = secs([2, 2, 2, 2, 2]);
 
+/// Four seconds a try (Q147872); their number is taken from Windows 95.
+static EVERY_FOUR: [SimDuration; 5] = secs([4, 4, 4, 4, 4]);
+
 impl ClientProfile {
+    /// Windows for Workgroups 3.11 with TCP/IP-32.
+    pub fn wfw() -> ClientProfile {
+        ClientProfile { label: "wfw", waits: &EVERY_FOUR, ..ClientProfile::w95() }
+    }
+
     /// Windows 95.
     pub fn w95() -> ClientProfile {
         ClientProfile {

@@ -67,7 +67,11 @@ fn profile_of(version: HostProfile) -> ClientProfile {
     match version {
         HostProfile::W95 => ClientProfile::w95(),
         HostProfile::W2k => ClientProfile::w2k(),
-        HostProfile::W2k3 => ClientProfile::xp(),
+        HostProfile::Wfw => ClientProfile::wfw(),
+        HostProfile::W98 => ClientProfile::w98(),
+        // Which client a Linux machine has is not Samba's choice: this one does what RFC 2131 says, and no more.
+        HostProfile::Samba => ClientProfile::nt40(),
+        HostProfile::W2k3 | HostProfile::Xp => ClientProfile::xp(),
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => ClientProfile::nt351(),
         HostProfile::Nt40 { sp } => ClientProfile::nt40_sp(sp),
     }

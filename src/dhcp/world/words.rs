@@ -200,8 +200,8 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
         HostProfile::W2k => DhcpProfile::w2k(),
         HostProfile::W2k3 => DhcpProfile::w2k3(),
-        HostProfile::W95 => {
-            build.mistake(entry.key_span, "Windows 95 has no DHCP server");
+        other => {
+            build.mistake(entry.key_span, other.lacks("DHCP server")?);
             return None;
         }
     };

@@ -5,13 +5,13 @@ use super::wins::WinsPart;
 use crate::base::Outbox;
 use crate::nameserver::{Effects, Scratch, Turned};
 use crate::nbt::world::{EVENTS, NbtNews};
-use crate::nbt::{NameState, NbtOutput, Resolution};
+use crate::nbt::{NameState, NbtOutput};
 use crate::net::{InterfaceId, PacketHeader};
 use crate::sim::{Adapter, Desk, HostNotice, LogEntry, NameIs, What};
 use crate::wins::world::WinsNews;
 use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use crate::wire::name_service::PORT;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 
 /// A host at work, at one of its addresses.
 pub(super) struct Acting<'a, 'd> {
@@ -65,15 +65,11 @@ impl Effects for Acting<'_, '_> {
                 self.send_from(way, to, out.bytes(bytes));
             }
             NbtOutput::Resolved { request, resolution, started, .. } => {
-                let found = match resolution {
-                    Resolution::Found { addresses, .. } => out.bytes(addresses),
-                    Resolution::NotFound => &[],
-                };
-                let quads = found.chunks_exact(4).map(|q| Ipv4Addr::new(q[0], q[1], q[2], q[3]));
-                let addresses = self.desk.keep_addresses(quads);
+                let addresses = self.desk.keep_addresses(resolution.addresses(out));
                 self.desk.tell_news(NbtNews::Resolved { request, started, addresses });
             }
-            NbtOutput::NameState { name, kind, state } => {
+            NbtOutput::Reply(ref reply) => self.desk.notify(HostNotice::NameReply(*reply.clone())),
+            NbtOutput::NameState { name, kind, state, adapter } => {
                 let listens = state != NameState::Released;
                 match self.further {
                     Some((number, interface)) => {
@@ -90,7 +86,9 @@ impl Effects for Acting<'_, '_> {
                     None => {
                         for place in 0.. {
                             let Some((_, on, _)) = self.desk.adapters().nth(place) else { break };
-                            ports::listen(self.desk, on, &name, kind, listens);
+                            if adapter.is_none_or(|only| usize::from(only) == place) {
+                                ports::listen(self.desk, on, &name, kind, listens);
+                            }
                         }
                     }
                 }

@@ -3,12 +3,13 @@
 use super::{At, Names, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::nbt::world::NbtNews;
-use crate::nbt::{NbtClient, NbtInput};
+use crate::nbt::{NameUse, NbtClient, NbtInput, Role};
 use crate::registry::Registry;
 use crate::registry::services::wins::WinsSettings;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Desk, HardwareSpec, Host, HostId, Life, Service, World};
+use crate::sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, World};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
+use crate::wire::Suffix;
 
 /// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
 pub fn install_names(
@@ -49,6 +50,12 @@ impl Host {
         self.service::<Names>()?.netbt()
     }
 
+    /// Whether it is the primary controller of its domain, or was when it last ran.
+    pub fn is_primary_controller(&self) -> bool {
+        let install = self.service::<Names>().and_then(|names| names.install.as_ref());
+        install.is_some_and(|install| install.identity.role == Role::PrimaryController)
+    }
+
     /// Its WINS server, while it runs.
     pub fn wins(&self) -> Option<&WinsServer> {
         self.service::<Names>()?.wins()
@@ -66,6 +73,24 @@ impl World {
                 desk.tell_news(NbtNews::Resolved { request, started, addresses });
             }
             input => names.tell_netbt(At::Own, input, desk),
+        });
+    }
+
+    /// An administrator makes a domain controller the primary one, or a backup: the 1B name goes with the role.
+    pub fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            let Some(install) = &mut names.install else { return };
+            let name = install.identity.domain.with_suffix(Suffix::DOMAIN_MASTER);
+            let (role, input) = match primary {
+                true => {
+                    (Role::PrimaryController, NbtInput::AddName { name, kind: NameUse::Unique })
+                }
+                false => (Role::BackupController, NbtInput::RemoveName { name }),
+            };
+            if std::mem::replace(&mut install.identity.role, role) != role {
+                names.tell_netbt(At::Own, input, desk);
+                desk.notify(HostNotice::PrimaryController(primary));
+            }
         });
     }
 

@@ -394,6 +394,7 @@ impl Service for Names {
                 };
                 self.tell_netbt(At::Further(place), input, desk);
             }
+            HostNotice::NameCall(call) => self.tell_netbt(At::Own, NbtInput::Call(call), desk),
             HostNotice::Network { ref name_servers, node_type } => {
                 self.learnt = Some(Box::new((name_servers.clone(), node_type)));
                 let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };

@@ -87,12 +87,19 @@ fn demands(rig: &mut Rig, from: Ipv4Addr, about: NetbiosName, release: bool, bro
 // rule: challenge/demand-effect, client/conflict
 #[test]
 fn demands_take_a_name_away() {
-    for (release, broadcast) in [(true, true), (true, false), (false, true), (false, false)] {
+    for (release, broadcast) in [(true, false), (false, true), (false, false)] {
         let mut rig = rig(NbtProfile::nt40(6));
         demands(&mut rig, OTHER, name("DESK-1"), release, broadcast);
         assert_eq!(rig.state(name("DESK-1")), Some(NameState::Conflict));
         assert_eq!(rig.events(), [(4320, name("DESK-1"))]);
     }
+}
+
+#[test]
+fn a_rival_that_releases_its_own_claim_takes_nothing_away() {
+    let mut rig = rig(NbtProfile::nt40(6));
+    demands(&mut rig, OTHER, name("DESK-1"), true, true);
+    assert!(rig.told.is_empty());
 }
 
 #[test]

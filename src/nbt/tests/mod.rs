@@ -1,5 +1,6 @@
 //! The client driven by hand: deadlines are stepped, packets are caught, servers answer at once.
 
+mod calls;
 mod defence;
 mod registration;
 mod resolution;
@@ -43,6 +44,8 @@ struct Sent {
     flags: Flags,
     id: u16,
     name: NetbiosName,
+    /// The address and the time to live of its record.
+    record: Option<(Ipv4Addr, u32)>,
 }
 
 struct Rig {
@@ -66,7 +69,7 @@ fn at(millis: u64) -> SimTime {
 }
 
 fn config(profile: NbtProfile, node_type: NodeType) -> Arc<NbtConfig> {
-    Arc::new(NbtConfig { profile, node_type: Some(node_type), scope: ScopeId::none() })
+    Arc::new(NbtConfig::new(profile, Some(node_type)))
 }
 
 fn workstation() -> Identity {
@@ -125,15 +128,18 @@ impl Rig {
             let (to, bytes) = match *item {
                 NbtOutput::Send { to, bytes } => (Some(*to.ip()), out.bytes(bytes)),
                 NbtOutput::Broadcast { bytes, .. } => (None, out.bytes(bytes)),
-                other => {
-                    self.told.push((self.now, other));
+                ref other => {
+                    self.told.push((self.now, other.clone()));
                     continue;
                 }
             };
             let packet = NamePacket::decode(bytes).expect("own packets decode");
             let name = *packet.name().expect("a name").0;
             let (opcode, flags, id) = (packet.opcode(), packet.flags, packet.id);
-            self.sent.push(Sent { at: self.now, to, opcode, flags, id, name });
+            let record = packet.additional.as_ref().or(packet.answer.as_ref());
+            let record =
+                record.and_then(|record| Some((record.entries().next()?.address, record.ttl)));
+            self.sent.push(Sent { at: self.now, to, opcode, flags, id, name, record });
             if let Some(to) = to
                 && !flags.is_response()
                 && let Some(&(_, does)) = self.servers.iter().find(|(server, _)| *server == to)

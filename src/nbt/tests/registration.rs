@@ -80,9 +80,9 @@ fn a_broadcast_claim_is_three_requests_and_a_demand() {
 #[test]
 fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
     let mut m = one_name(NbtProfile::nt40(6), NodeType::M, &[(PRIMARY, FINE)]);
-    m.run(at(2_249));
+    m.run(at(2_999));
     assert!(m.sent.iter().all(|sent| sent.to.is_none()));
-    m.run(at(2_250));
+    m.run(at(3_000));
     assert_eq!(m.state(name("FILES")), by(PRIMARY));
     let dead = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Nothing)];
     let mut p = one_name(NbtProfile::nt40(6), NodeType::P, &dead);
@@ -96,7 +96,7 @@ fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
 fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
     let dead = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Nothing)];
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &dead);
-    rig.run(at(11_250));
+    rig.run(at(12_000));
     let (p, s) = (Some(PRIMARY), Some(SECONDARY));
     let sent = rig.about(name("FILES"), Opcode::Registration);
     let unicast = [(0, p), (1500, p), (3000, p), (4500, s), (6000, s), (7500, s)];
@@ -104,9 +104,9 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
     assert_eq!(sent[6..], [(9000, None), (9750, None), (10_500, None), (11_250, None)]);
     assert_eq!(rig.state(name("FILES")), BY_BROADCAST);
     // No time to live yet: an eighth of 16 minutes (Q154409).
-    assert_eq!(rig.client.next_deadline(), Some(at(11_250 + 2 * MINUTE)));
+    assert_eq!(rig.client.next_deadline(), Some(at(12_000 + 2 * MINUTE)));
     rig.set(PRIMARY, FINE);
-    rig.run(at(11_250 + 2 * MINUTE));
+    rig.run(at(12_000 + 2 * MINUTE));
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
 }
 
@@ -116,9 +116,9 @@ fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
     rig.set(PRIMARY, Does::Nothing);
     rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
-    rig.run(at(6_750));
+    rig.run(at(7_500));
     assert_eq!(rig.state(name("LATE")), BY_BROADCAST);
-    assert_eq!(rig.client.next_deadline(), Some(at(6_750 + 10 * MINUTE)));
+    assert_eq!(rig.client.next_deadline(), Some(at(7_500 + 10 * MINUTE)));
 }
 
 // rule: client/conflict
@@ -282,7 +282,7 @@ fn shutdown_releases_what_the_version_releases() {
         rig.input(NbtInput::ShutDown);
         assert_eq!(rig.sent.len(), released); // without 00, 03 and 1C: Q140419
         assert!(rig.sent.iter().all(|sent| sent.opcode == Opcode::Release));
-        assert_eq!(rig.told.last().map(|told| told.1), Some(NbtOutput::Stopped));
+        assert_eq!(rig.told.last().map(|told| told.1.clone()), Some(NbtOutput::Stopped));
         assert_eq!(rig.client.next_deadline(), None);
     }
 }
@@ -300,8 +300,8 @@ fn a_release_nobody_answers_counts_as_done() {
     h.set(PRIMARY, Does::Nothing);
     h.input(NbtInput::ShutDown);
     h.run(at(MINUTE));
-    assert_eq!(h.about(name("FILES"), Opcode::Release).len(), 6, "the subnet is told too");
-    assert_eq!(h.told.last(), Some(&(at(6_750), NbtOutput::Stopped)));
+    assert_eq!(h.about(name("FILES"), Opcode::Release).len(), 4, "the subnet is told too");
+    assert_eq!(h.told.last(), Some(&(at(5_250), NbtOutput::Stopped)));
 }
 
 // rule: client/release-refresh

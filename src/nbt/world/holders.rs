@@ -3,7 +3,7 @@
 
 use crate::net::SubnetId;
 use crate::scenario::HostRef;
-use crate::sim::{HostId, World};
+use crate::sim::World;
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::BTreeMap;
 
@@ -76,7 +76,13 @@ impl NameHolders {
         if name.suffix() != Suffix::LOCAL_MASTER {
             return holders.len() > 1;
         }
-        let stands_on = |host: &HostRef| world.adapters(HostId(host.0)).map(|(_, on, _)| on);
+        let stands_on = |host: &HostRef| {
+            let nbt = world.host(host.id()).nbt();
+            let adapters = (0..).zip(world.adapters(host.id()));
+            let holding = adapters
+                .filter(move |&(place, _)| nbt.is_some_and(|nbt| nbt.holds_on(name, Some(place))));
+            holding.map(|(_, (_, on, _))| on)
+        };
         let mut places: Vec<SubnetId> = holders.iter().flat_map(stands_on).collect();
         let all = places.len();
         places.sort_unstable();

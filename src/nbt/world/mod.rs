@@ -1,6 +1,7 @@
 //! What NetBT says to the scenario language. The client beside it does not know it.
 
 mod conditions;
+mod controllers;
 pub(crate) mod explain;
 mod holders;
 mod lookups;

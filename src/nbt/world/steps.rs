@@ -1,5 +1,6 @@
 //! What services, users and other software do with NetBIOS names.
 
+use super::controllers::{DEMOTE, PROMOTE};
 use super::lookups::LOOKUP;
 use super::promised::{Given, GivenUp};
 use crate::nbt::{NameUse, NbtInput};
@@ -109,6 +110,8 @@ pub static STEPS: &[Word<Step>] = &[
         },
     ),
     LOOKUP,
+    PROMOTE,
+    DEMOTE,
 ];
 
 const CLAIM_DOC: &str = "Sends a bare registration or release, as other software does.";

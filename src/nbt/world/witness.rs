@@ -123,6 +123,10 @@ impl NbtWitness {
                 }
             }
             NbtNews::Name(name, NameState::Conflict | NameState::Released) => {
+                // Another adapter may still have it.
+                if world.host(host.id()).nbt().is_some_and(|nbt| nbt.holds_on(&name, None)) {
+                    return;
+                }
                 self.held.let_go(host, name);
                 self.look_at(&name, world, out);
             }

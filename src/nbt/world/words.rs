@@ -21,6 +21,7 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         server_tries: Number(1, 255), "Requests before a server is silent (NameSrvQueryCount).";
         broadcast_timeout: Interval, "Wait after a broadcast (BcastQueryTimeout).";
         broadcast_tries: Number(1, 255), "Broadcasts of one request (BcastNameQueryCount).";
+        answers_twice: Switch, "Whether a broadcast is answered twice, as nmbd does.";
         cache_life: Duration, "Life of a cached answer (CacheTimeout).";
         cache_capacity: Number(0, 65_535), "Names in the cache.";
         initial_refresh: Interval, "Refresh timeout before a server has granted one.";
@@ -49,6 +50,8 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     }
     without {
         label: "the host's `profile`";
+        broadcasts_in_pairs master_names_by_broadcast broadcasts_at_shutdown broadcast_ttl name_ttl:
+            "what tells Samba from Windows on the wire";
         return_rule release_refresh pings_addresses:
             "as the version has it: no scenario was in need of another value";
     }

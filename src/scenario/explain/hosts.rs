@@ -5,7 +5,7 @@ use crate::scenario::plan::Plan;
 use crate::scenario::registry_file::RegistryFile;
 use crate::scenario::setup::Cells;
 use crate::scenario::types::{Changed, GroupRef, HostRef};
-use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan, HostProfile};
+use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan};
 use crate::sim::AdapterSpec;
 use crate::sim::disk::DiskParams;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// The row of one host, with what protocols have `said` of it.
 pub(crate) fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
-    let mut lines = vec![format!("{}, {}", version(group.profile), boot(plan, own))];
+    let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
     lines.extend(said.into_iter().chain(adapters(plan, own)).chain(registry(group)));
     machine(group, &mut lines);
     let subnet = plan.subnets[own.subnet.index()].name.clone();
@@ -116,19 +116,5 @@ fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
     }
     if group.boot_takes != GroupPlan::BOOT_TAKES {
         lines.push(format!("starts up in {}", drawn(group.boot_takes)));
-    }
-}
-
-fn version(profile: HostProfile) -> String {
-    match profile {
-        HostProfile::Nt35 { sp: 0 } => "NT 3.5".to_string(),
-        HostProfile::Nt35 { sp } => format!("NT 3.5 SP{sp}"),
-        HostProfile::Nt351 { sp: 0 } => "NT 3.51".to_string(),
-        HostProfile::Nt351 { sp } => format!("NT 3.51 SP{sp}"),
-        HostProfile::Nt40 { sp: 0 } => "NT 4.0".to_string(),
-        HostProfile::Nt40 { sp } => format!("NT 4.0 SP{sp}"),
-        HostProfile::W2k => "Windows 2000".to_string(),
-        HostProfile::W2k3 => "Server 2003".to_string(),
-        HostProfile::W95 => "Windows 95".to_string(),
     }
 }

@@ -128,6 +128,10 @@ const OTHER_WORDS: OtherWords = &[
     (&["2000", "windows_2000", "win2000", "windows2000"], &["w2k"]),
     (&["2003", "windows_2003", "server_2003", "windows_server_2003", "win2003"], &["w2k3"]),
     (&["95", "windows_95", "win95", "windows95"], &["w95"]),
+    (&["98", "windows_98", "win98", "windows98"], &["w98"]),
+    (&["3.11", "w311", "wfw311", "windows_for_workgroups"], &["wfw"]),
+    (&["windows_xp", "winxp"], &["xp"]),
+    (&["nmbd", "linux", "unix"], &["samba"]),
 ];
 
 /// Where a word leads that is no key of a table.

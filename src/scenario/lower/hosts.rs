@@ -175,6 +175,10 @@ fn profile(word: &str) -> HostProfile {
         ("w2k", _) => HostProfile::W2k,
         ("w2k3", _) => HostProfile::W2k3,
         ("w95", _) => HostProfile::W95,
+        ("wfw", _) => HostProfile::Wfw,
+        ("w98", _) => HostProfile::W98,
+        ("xp", _) => HostProfile::Xp,
+        ("samba", _) => HostProfile::Samba,
         (_, sp) => HostProfile::Nt40 { sp: sp.unwrap_or(6) },
     }
 }

@@ -7,7 +7,7 @@ use crate::net::SubnetId;
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::parameters::{set_parameters, word_of};
-use crate::scenario::{Build, HostProfile, HostRef, values};
+use crate::scenario::{Build, HostRef, values};
 use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
     lmhosts_remarks, parse_lmhosts,
@@ -29,8 +29,8 @@ impl Build<'_> {
         if table.switch("nbt") == Some(false) {
             self.mistake(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
         }
-        if profile == HostProfile::W95 {
-            self.mistake(table.span("wins"), "Windows 95 has no WINS server");
+        if let Some(why) = profile.lacks("WINS server") {
+            self.mistake(table.span("wins"), why);
         }
         self.plan.set_part_of_group(host, fresh_wins(profile));
         let own = &mut self.plan.hosts[host.index()];

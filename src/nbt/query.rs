@@ -1,0 +1,77 @@
+//! A look-up on its way: who waits for it, and where it stands.
+
+use super::name_table::ALL_ADAPTERS;
+use crate::base::SimTime;
+use crate::wire::NetbiosName;
+
+/// Who waits for a look-up, with the number that its answer bears.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Asker {
+    /// A program of the user's.
+    Program(u32),
+    /// The service that makes calls.
+    Service(u32),
+    /// The same, for the list of domain masters.
+    DomainList(u32),
+}
+
+/// Where a query stands.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum QueryPhase {
+    /// A request is at a server.
+    Ask,
+    /// A server said no; the query waits before it goes on (Q219357).
+    Wait,
+    /// A request has been broadcast.
+    Broadcast,
+    /// Another query for the same name is on its way; its answer serves.
+    Follow,
+}
+
+/// A look-up on its way.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) struct Query {
+    pub asker: Asker,
+    /// The adapter that broadcasts it, or `ALL_ADAPTERS`.
+    pub adapter: u8,
+    pub name: NetbiosName,
+    pub phase: QueryPhase,
+    /// The server in use was silent in this query.
+    pub current_failed: bool,
+    /// Some server has answered this query, if only with no.
+    pub heard: bool,
+    /// A server has been asked.
+    pub asked: bool,
+    pub id: u16,
+    pub server: u8,
+    pub turns: u8,
+    pub tries: u8,
+    pub timer: SimTime,
+    pub started: SimTime,
+}
+
+impl Query {
+    /// One that nobody has been asked about yet.
+    pub fn new(asker: Asker, name: NetbiosName, now: SimTime) -> Query {
+        Query {
+            asker,
+            adapter: ALL_ADAPTERS,
+            name,
+            phase: QueryPhase::Follow,
+            current_failed: false,
+            heard: false,
+            asked: false,
+            id: 0,
+            server: 0,
+            turns: 0,
+            tries: 0,
+            timer: SimTime::MAX,
+            started: now,
+        }
+    }
+
+    /// Whether one answer serves both.
+    pub fn goes_with(&self, other: &Query) -> bool {
+        self.name == other.name && self.adapter == other.adapter
+    }
+}

@@ -1,0 +1,133 @@
+//! Asking other hosts for their names (RFC 1002 4.2.17), and the list of domain masters that is made so: the
+//! server says where they are, and each of them who it is (Q120151).
+
+use super::caller::StatusRequest;
+use super::client::NbtClient;
+use super::resolve::QUERIES_MAX;
+use super::servers::{tries_of, wait_after};
+use super::types::NbtOutput;
+use crate::base::{Outbox, SimTime};
+use crate::wire::name_calls::{FoundDomainMaster, NameReply};
+use crate::wire::name_service::{NamePacket, NodeStatusName, TYPE_NBSTAT, compose};
+use crate::wire::{NetbiosName, Suffix};
+use std::net::Ipv4Addr;
+
+impl NbtClient {
+    /// Makes a request due at once; false if the client is not running or full.
+    pub(super) fn ask_status(
+        &mut self,
+        request: u32,
+        for_list: bool,
+        name: NetbiosName,
+        address: Ipv4Addr,
+        now: SimTime,
+    ) -> bool {
+        let (id, runs) = (self.new_id(), self.is_running());
+        let statuses = &mut self.caller.get_or_insert_default().statuses;
+        let fits = runs && statuses.len() < QUERIES_MAX;
+        if fits {
+            statuses.push(StatusRequest {
+                request,
+                for_list,
+                name,
+                address,
+                id,
+                tries: 0,
+                timer: now,
+            });
+        }
+        fits
+    }
+
+    /// Asks each of these hosts which domain it is the master of.
+    pub(super) fn ask_domain_masters(
+        &mut self,
+        request: u32,
+        masters: &[Ipv4Addr],
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        for &address in masters {
+            self.ask_status(request, true, NetbiosName::ANY, address, now);
+        }
+        self.tell_list_if_whole(request, out);
+    }
+
+    /// A request is to be sent, or has been waited for long enough.
+    pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let Some(caller) = &mut self.caller else { return };
+        let (status, profile) = (&mut caller.statuses[index], &self.config.profile);
+        if status.tries >= tries_of(profile, false) {
+            return self.end_status(index, Vec::new(), out);
+        }
+        status.tries += 1;
+        status.timer = now + wait_after(profile, false, status.tries);
+        let StatusRequest { id, name, address, .. } = *status;
+        if self.has_address(address) {
+            return self.end_status(index, self.status_names(), out);
+        }
+        self.send(address, out, |to| {
+            compose::node_status_request(id, &name, &self.config.scope, false, to)
+        });
+    }
+
+    /// Gives an answer to the request it belongs to; false if there is none. A multihomed host may answer from
+    /// another address than it was asked at.
+    pub(super) fn receive_status(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        out: &mut Outbox<NbtOutput>,
+    ) -> bool {
+        let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
+        let index = self.caller.as_ref().and_then(|caller| caller.statuses.iter().position(is_it));
+        let record = packet.answer.as_ref().filter(|record| record.rr_type == TYPE_NBSTAT);
+        let Some((index, table)) = index.zip(record.and_then(|record| record.node_status())) else {
+            return false;
+        };
+        self.end_status(index, table.names().collect(), out);
+        true
+    }
+
+    /// Nothing is waited for any more.
+    pub(super) fn give_up_statuses(&mut self, out: &mut Outbox<NbtOutput>) {
+        while self.caller.as_ref().is_some_and(|caller| !caller.statuses.is_empty()) {
+            self.end_status(0, Vec::new(), out);
+        }
+    }
+
+    fn end_status(
+        &mut self,
+        index: usize,
+        names: Vec<NodeStatusName>,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(caller) = &mut self.caller else { return };
+        let StatusRequest { request, for_list, address, .. } = caller.statuses.remove(index);
+        if !for_list {
+            return out.push(NameReply::NodeStatus { request, address, names }.into());
+        }
+        let unique = |suffix| {
+            let held = names.iter().filter(|own| !own.flags.is_group() && !own.flags.is_conflict());
+            held.map(|own| own.name).find(|name| name.suffix() == suffix)
+        };
+        if let Some((domain, computer)) =
+            unique(Suffix::DOMAIN_MASTER).zip(unique(Suffix::WORKSTATION))
+        {
+            caller.masters.push((request, FoundDomainMaster { domain, computer, address }));
+        }
+        self.tell_list_if_whole(request, out);
+    }
+
+    fn tell_list_if_whole(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
+        let caller = self.caller.get_or_insert_default();
+        if caller.statuses.iter().any(|status| status.for_list && status.request == request) {
+            return;
+        }
+        let found = caller.masters.extract_if(.., |(list, _)| *list == request);
+        let mut masters = Vec::from_iter(found.map(|(_, master)| master));
+        masters.sort_unstable();
+        masters.dedup_by_key(|master| master.domain);
+        out.push(NameReply::DomainMasters { request, masters }.into());
+    }
+}

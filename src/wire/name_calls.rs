@@ -1,0 +1,133 @@
+//! What a service asks of the name service of its own host, and what it is told: the name primitives of
+//! RFC 1001 5.2 as data. They never reach a wire; they stand here so that neither side has to know the other.
+//!
+//! An `adapter` is a place among the host's addresses, the first one being 0. A `request` is the caller's own
+//! number and comes back in the reply, which comes exactly once.
+
+use super::name_service::{NodeStatusName, NodeType};
+use super::{NetbiosName, ScopeId};
+use std::net::Ipv4Addr;
+
+/// What a service asks.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum NameCall {
+    /// Claims a name: [`NameReply::Held`] or [`NameReply::Refused`] follows, at once if the host has it. A 1D
+    /// name is claimed and defended on the subnet of this adapter alone; all others are the whole host's.
+    Claim {
+        /// The name.
+        name: NetbiosName,
+        /// Whether it is a group.
+        group: bool,
+        /// For which adapter.
+        adapter: u8,
+    },
+    /// Takes a claim back, however often it was made. A name that others of the host use too stays. No reply.
+    Release {
+        /// The name.
+        name: NetbiosName,
+        /// As it was claimed.
+        adapter: u8,
+    },
+    /// Looks a name up. A 1D name is looked for on the subnet of this adapter, and never in the cache.
+    Resolve {
+        /// The caller's number.
+        request: u32,
+        /// The name.
+        name: NetbiosName,
+        /// For which adapter.
+        adapter: u8,
+    },
+    /// Asks a host for its names (RFC 1002 4.2.17).
+    NodeStatus {
+        /// The caller's number.
+        request: u32,
+        /// A name of that host, or [`NetbiosName::ANY`].
+        name: NetbiosName,
+        /// Where it is.
+        address: Ipv4Addr,
+    },
+    /// Asks the name server for the holders of all 1B names, and each of them who it is (Q120151).
+    DomainMasters {
+        /// The caller's number.
+        request: u32,
+    },
+    /// Puts the sender of a datagram into the cache, so that it can be called back (Q117633). No reply.
+    Remember {
+        /// Its name.
+        name: NetbiosName,
+        /// Its address.
+        address: Ipv4Addr,
+    },
+    /// Asks for [`NameReply::Settings`], now and whenever they are set anew.
+    Settings,
+}
+
+/// What a service is told.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum NameReply {
+    /// The host has the name.
+    Held {
+        /// The name.
+        name: NetbiosName,
+        /// As it was claimed.
+        adapter: u8,
+    },
+    /// The name was refused, or taken away later. The claim is forgotten and can be made again.
+    Refused {
+        /// The name.
+        name: NetbiosName,
+        /// As it was claimed.
+        adapter: u8,
+        /// The host that holds it, or the server that said no; the host's own address if it takes no names.
+        by: Ipv4Addr,
+    },
+    /// A look-up has ended.
+    Resolved {
+        /// The caller's number.
+        request: u32,
+        /// The name.
+        name: NetbiosName,
+        /// In the order of the answer; none if nobody knows it; 255.255.255.255 for a server's normal group.
+        addresses: Vec<Ipv4Addr>,
+        /// Whether it is a group.
+        group: bool,
+        /// Whether the answer came from the subnet, now or when it was cached.
+        by_broadcast: bool,
+    },
+    /// The names of another host.
+    NodeStatus {
+        /// The caller's number.
+        request: u32,
+        /// Where it is.
+        address: Ipv4Addr,
+        /// None if it was silent.
+        names: Vec<NodeStatusName>,
+    },
+    /// The domain master browsers that the name server knows and that answered.
+    DomainMasters {
+        /// The caller's number.
+        request: u32,
+        /// In the order of their domains; none without a server.
+        masters: Vec<FoundDomainMaster>,
+    },
+    /// How the host's name service is set up.
+    Settings {
+        /// Its scope.
+        scope: ScopeId,
+        /// Its node type.
+        node_type: NodeType,
+        /// Whether it asks a name server.
+        has_server: bool,
+    },
+}
+
+/// The holder of a domain's 1B name.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct FoundDomainMaster {
+    /// The domain, with suffix 1B.
+    pub domain: NetbiosName,
+    /// The computer, with suffix 00.
+    pub computer: NetbiosName,
+    /// Where it is.
+    pub address: Ipv4Addr,
+}
