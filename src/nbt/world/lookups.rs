@@ -4,14 +4,14 @@ use super::promised::{LookupTarget, NamesAsked};
 use super::steps::mute;
 use super::words::ASKED_NAME;
 use super::{NbtNews, has_all_names};
-use crate::base::{SimDuration, Stream};
+use crate::base::Stream;
 use crate::nbt::NbtInput;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{
-    Build, HostRef, LooksUp, Next, Probe, Source, Stage, Step, Word, Workload, amounts, table_word,
-    values, word,
+    Build, HostRef, LooksUp, Next, Probe, Source, Stage, Step, Word, WorkPace, Workload,
+    table_word, word,
 };
 use crate::sim::Life;
 
@@ -83,44 +83,22 @@ pub static PROBES: &[Word<Probe>] = &[
     ),
 ];
 
-static LOOKUPS: Spec = spec(
-    "a look-up workload",
-    &[
-        must("hosts", Hosts, "Who asks."),
-        must("names", Hosts, "Hosts to look up, or NetBIOS names with their suffix (CORP#1C)."),
-        must("every", Interval, "Mean time between two look-ups of one host."),
-        key("law", Word(&["exponential", "uniform", "fixed"]), "Default exponential."),
-        key("from", Time, "When it begins. Default 00:00."),
-        key("until", Time, "When it ends. Default: the end of the run."),
-        key("cache", Switch, "Whether the client's name cache may answer. Default true."),
-    ],
-);
+static LOOKUPS: Spec = Spec {
+    more: WorkPace::KEYS,
+    ..spec(
+        "a look-up workload",
+        &[
+            must("hosts", Hosts, "Who asks."),
+            must("names", Hosts, "Hosts to look up, or NetBIOS names with their suffix (CORP#1C)."),
+            key("cache", Switch, "Whether the client's name cache may answer. Default true."),
+        ],
+    )
+};
 
 static ONE_LOOKUP: Spec = spec("a look-up", &[must("host", Hosts, "Who asks."), ASKED_NAME]);
 
-/// How gaps between look-ups are distributed.
-#[derive(Copy, Clone)]
-enum GapLaw {
-    /// Exponentially (independent users).
-    Exponential,
-    /// Evenly from zero to twice the mean.
-    Uniform,
-    /// Always the mean, each host with a random start.
-    Fixed,
-}
-
-impl GapLaw {
-    fn gap(self, mean: SimDuration, stream: &mut Stream) -> SimDuration {
-        match self {
-            GapLaw::Exponential => stream.exponential(mean),
-            GapLaw::Uniform => stream.duration(SimDuration::ZERO, mean * 2),
-            GapLaw::Fixed => mean,
-        }
-    }
-}
-
 fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
-    let (from, until) = build.window(table);
+    let pace = WorkPace::read(build, table);
     let hosts = build.clients_in(table);
     let mut targets: Vec<LookupTarget> = Vec::new();
     for node in table.items("names") {
@@ -132,34 +110,23 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         build.mistake(node.span, "the look-ups have nothing to look up");
     }
     targets.dedup();
-    let (law, usual) = match table.text("law") {
-        Some("uniform") => (GapLaw::Uniform, "on average, evenly from none to twice that"),
-        Some("fixed") => (GapLaw::Fixed, "exactly"),
-        _ => (GapLaw::Exponential, "on average"),
-    };
-    let every = table.parse("every", values::interval)?;
     let use_cache = table.switch("cache").unwrap_or(true);
-    let (hosts, words) = (hosts?, build.words());
+    let (hosts, pace, words) = (hosts?, pace?, build.words());
     let says = format!(
-        "{} look up {}, each every {} {usual}, {}{}",
+        "{} look up {}, {}{}",
         words.hosts(&hosts),
         words.targets(&targets),
-        amounts::time(every),
-        amounts::span(from, until),
+        pace.in_words(),
         if use_cache { "" } else { ", past the name cache" }
     );
-    // The first comes as if they had been at it for ever.
-    let first = move |stream: &mut Stream| match law {
-        GapLaw::Fixed => from + stream.duration(SimDuration::ZERO, every),
-        law => from + law.gap(every, stream),
-    };
+    let first = move |stream: &mut Stream| pace.first(stream);
     let all = targets.clone();
     let mut own = vec![Vec::new(); build.plan.hosts.len()];
     for (place, host) in targets.iter().enumerate().filter_map(|(i, t)| Some((i, t.host?))) {
         own[host.index()].push(place);
     }
     let work = move |host: HostRef, stage: &mut Stage<'_>, stream: &mut Stream| {
-        if stage.now() >= until {
+        if stage.now() >= pace.until {
             return Next::default();
         }
         // One of the others: whoever asks knows its own name.
@@ -168,7 +135,7 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         for &place in own {
             chosen += usize::from(place <= chosen);
         }
-        let after = Some(law.gap(every, stream).max(SimDuration(1)));
+        let after = Some(pace.gap(stream));
         if let Some(&target) = targets.get(chosen) {
             stage.look_up(host, target, use_cache);
         }
