@@ -95,7 +95,11 @@ pub fn printed(text: &str) -> impl Iterator<Item = &'static Definition> {
 }
 
 /// Units of figures that say which one, not how much: a number of a node is no quantity.
-const WHICH: [&str; 1] = ["node"];
+const WHICH: [&str; 2] = ["node", YES_OR_NO];
+
+/// The unit of a line that says whether something is so (1) or not (0). Charts give each such line a lane of
+/// its own, with a bar while it is so.
+pub const YES_OR_NO: &str = "yes or no";
 
 /// Whether figures in this unit can be added up and averaged, so that the middle of several runs says
 /// something.

@@ -7,7 +7,7 @@
 use super::canvas::{png, svg};
 use super::format::{capital, title_of, words};
 use super::{draw, strips};
-use crate::measure::catalogue::{FIRST_CHARTS, captions};
+use crate::measure::catalogue::{FIRST_CHARTS, YES_OR_NO, captions};
 use crate::measure::sampled::{close_up, telling};
 use crate::measure::{By, FaultSpan, RunResult};
 use std::collections::BTreeSet;
@@ -116,6 +116,11 @@ impl Chart {
     /// A name for files: lower-case letters, digits and dashes. No two charts of a folder share one.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether each line has a lane of its own.
+    pub(super) fn has_lanes(&self) -> bool {
+        self.unit == YES_OR_NO
     }
 
     pub(super) fn height(&self) -> u32 {

@@ -36,6 +36,8 @@ const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 pub(super) const LINES_MAX: usize = 14;
 /// Rows of names of faults and steps above the plot; further names are left out, shades and marks are not.
 const ROWS_MAX: usize = 4;
+/// Lanes of a chart; the last one says how many lines are left out.
+const LANES_MAX: usize = 24;
 /// Columns in which extremes are kept: half pixels.
 const COLUMNS: f64 = 2.0;
 
@@ -86,7 +88,8 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
         panels::draw(&mut out, chart);
         return out;
     }
-    let below_legend = legend(&mut out, chart, 84.0);
+    let below_legend =
+        if chart.has_lanes() { 84.0 - ROW / 2.0 } else { legend(&mut out, chart, 84.0) };
 
     let (y_top, y_ticks) = y_axis(chart);
     let widest = y_ticks.iter().map(|(_, l)| text_width(l, TEXT)).fold(0.0, f64::max);
@@ -107,7 +110,10 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     faults_and_steps(&mut out, &plot, &rows, below_legend + 2.0);
     axes(&mut out, &plot, chart, &x_ticks, &y_ticks);
     bands(&mut out, &plot, chart);
-    lines(&mut out, &plot, chart);
+    match chart.has_lanes() {
+        true => lanes(&mut out, &plot, chart),
+        false => lines(&mut out, &plot, chart),
+    }
     out
 }
 
@@ -198,6 +204,9 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     if chart.kind == ChartKind::Distribution {
         return ticks::value(100.0, "%", false);
     }
+    if chart.has_lanes() {
+        return lane_names(chart);
+    }
     let values = || {
         let lines = chart.lines.iter();
         let tops = |l: &ChartLine| l.band.iter().map(|b| b.2).collect::<Vec<_>>();
@@ -205,6 +214,37 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
         own.filter(|v| v.is_finite())
     };
     ticks::value(values().fold(0.0, f64::max), &chart.unit, values().all(|v| v.fract() == 0.0))
+}
+
+/// How many lanes there are, and the name in the middle of each, the first one at the top.
+fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
+    let shown = chart.lines.iter().take(LANES_MAX - 1);
+    let mut names = Vec::from_iter(shown.map(|line| shorten(&line.name, TEXT, 260.0)));
+    let more = chart.lines.len() - names.len();
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    let top = names.len() as f64;
+    (top, (0..).map(|lane| top - 0.5 - f64::from(lane)).zip(names).collect())
+}
+
+/// A bar in its lane for as long as a line says yes; wide enough to be seen, however short that is.
+fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
+    let half = ((plot.bottom - plot.top) / plot.y_top * 0.35).min(14.0);
+    for (lane, line) in chart.lines.iter().take(LANES_MAX - 1).enumerate() {
+        let y = plot.y(plot.y_top - 0.5 - lane as f64);
+        let ends = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
+        let mut bars: Vec<(f64, f64)> = Vec::new();
+        for (&(begin, _), end) in line.points.iter().zip(ends).filter(|(p, _)| p.1 > 0.0) {
+            let (left, right) = (plot.x(begin), plot.x(end).max(plot.x(begin) + 2.0));
+            match bars.last_mut() {
+                Some(last) if left <= last.1 => last.1 = right,
+                _ => bars.push((left, right)),
+            }
+        }
+        for (left, right) in bars {
+            let (from, to) = ((left, y - half), (right, y + half));
+            out.push(Shape::Rect { from, to, colour: PALETTE[lane % PALETTE.len()], alpha: 0.9 });
+        }
+    }
 }
 
 fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
@@ -537,6 +577,21 @@ mod tests {
         assert_eq!(named(&chart), ["storm, 29 times", "outage"]);
         chart.faults.truncate(2);
         assert_eq!(named(&chart), ["storm", "storm"]);
+    }
+
+    #[test]
+    fn what_is_so_or_not_is_a_bar_in_a_lane_of_its_own() {
+        let mut chart = Chart::over_time("who", "", crate::measure::catalogue::YES_OR_NO, 100.0);
+        for points in [vec![(0.0, 1.0), (40.0, 0.0), (70.0, 1.0)], vec![(40.0, 1.0), (70.0, 0.0)]] {
+            chart.lines.push(ChartLine::new("one".into(), true, points));
+        }
+        let bars = shapes(&chart).into_iter().filter_map(|shape| match shape {
+            Shape::Rect { from, to, colour, .. } if colour != PAPER => Some((from, to)),
+            _ => None,
+        });
+        let [first, again, other] = Vec::from_iter(bars)[..] else { panic!("three bars") };
+        assert_eq!((first.1.0, again.0.0), (other.0.0, other.1.0), "one takes over from the other");
+        assert!(first.0.1 == again.0.1 && other.0.1 > first.1.1, "the second lane lies below");
     }
 
     #[test]
