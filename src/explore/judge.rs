@@ -241,6 +241,8 @@ fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'
     match happening.what {
         What::Up => format!("{host} is up"),
         What::Down(how) => format!("{host} {}", how.words()),
+        What::Paused(true) => format!("{host} stands still"),
+        What::Paused(false) => format!("{host} goes on"),
         What::Moved if world.host(me.id()).address().is_unspecified() => {
             format!("{host} has lost its address")
         }

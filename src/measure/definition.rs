@@ -40,6 +40,10 @@ pub enum Needs {
     ServerHit,
     /// A fault that ends, and two WINS servers.
     HealAndTwoServers,
+    /// Hosts that keep lists of who is there.
+    Lists,
+    /// Somebody who asks for such a list.
+    ListRequests,
 }
 
 /// A measure.

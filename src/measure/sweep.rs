@@ -203,12 +203,12 @@ impl Sweep {
                 let place = |name: &str| self.expectations.iter().position(|n| n == name);
                 let has =
                     |of: &Definition| result.measures.iter().any(|m| of.parts(&m.name).is_some());
-                let mut rules = protocols().filter_map(|protocol| protocol.watching.rules);
-                let rules = rules.find(|rules| has(rules.breaches));
-                let rules = rules.and_then(|rules| place(rules.title)).map(|id| id as u32);
-                row.judged.extend(rules.map(|id| (id, Verdict::Pass)));
+                let rules = protocols().filter_map(|protocol| protocol.watching.rules);
+                let rules = rules.filter(|rules| has(rules.breaches));
+                let rules = Vec::from_iter(rules.filter_map(|one| Some(place(one.title)? as u32)));
+                row.judged.extend(rules.iter().map(|&id| (id, Verdict::Pass)));
                 for (name, e) in names.iter().zip(&result.expectations) {
-                    let (id, detail) = match (place(name), rules) {
+                    let (id, detail) = match (place(name), rules.first().copied()) {
                         (Some(id), _) => (id as u32, e.detail.clone()),
                         (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
                         (None, None) => continue,

@@ -235,10 +235,16 @@ impl Rules {
 
     /// The partition that would stop a packet now.
     pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
-        self.unfinished.iter().map(|&i| i as usize).find(|&i| {
+        let parts =
+            |&i: &usize| matches!(self.entries[i].rule.effect, RuleEffect::Partition { .. });
+        self.about(packet, now).find(parts)
+    }
+
+    /// The rules that would judge a packet now.
+    pub(super) fn about(&self, packet: &RuledPacket, now: SimTime) -> impl Iterator<Item = usize> {
+        self.unfinished.iter().map(|&i| i as usize).filter(move |&i| {
             let rule = &self.entries[i].rule;
-            let parts = matches!(rule.effect, RuleEffect::Partition { .. });
-            parts && (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
+            (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
         })
     }
 }

@@ -27,6 +27,8 @@ pub enum What<'a> {
     Up,
     /// The host is gone.
     Down(Death),
+    /// The host stands still (true), or goes on.
+    Paused(bool),
     /// The host has another address.
     Moved,
     /// The host's event log got an entry.

@@ -165,6 +165,7 @@ impl World {
                 sched.cancel(hardware.cpu_timer);
             }
             self.at_bus(id.0 as usize, SharedBus::pause, sched);
+            self.tell(id.0 as usize, What::Paused(true), sched);
         }
     }
 
@@ -180,6 +181,7 @@ impl World {
         {
             sched.arm(hardware.cpu_timer, sched.now());
         }
+        self.tell(h, What::Paused(false), sched);
         self.at_bus(h, SharedBus::resume, sched);
         self.call_all(h, sched, |service, desk| service.resumed(desk));
         for packet in std::mem::take(&mut self.hosts[h].parked) {
