@@ -42,7 +42,7 @@ pub struct Message {
     pub handle: u32,
     /// What it says.
     pub body: ReplicationBody,
-    /// Bytes after the body's last field: 21 in start messages, 24 in stops, none in others.
+    /// Bytes after the body's last field: 21 in start messages, 24 in stops, 48 in place of no records.
     pub padding: Vec<u8>,
 }
 
@@ -189,9 +189,10 @@ impl Message {
         Message::padded(handle, ReplicationBody::RecordsRequest(wanted), 0)
     }
 
-    /// Records, as asked for.
+    /// Records, as asked for. Behind a count of 0 Windows leaves the room of one record (seen on a wire).
     pub fn records_response(handle: u32, records: Vec<ReplicaRecord>) -> Message {
-        Message::padded(handle, ReplicationBody::RecordsResponse(records), 0)
+        let padding = if records.is_empty() { ReplicaRecord::LEN_MIN } else { 0 };
+        Message::padded(handle, ReplicationBody::RecordsResponse(records), padding)
     }
 
     /// An update notification.

@@ -262,8 +262,8 @@ fn response_len(records: Vec<ReplicaRecord>) -> usize {
 // rule: repl-wire/record-sizes
 #[test]
 fn record_sizes_are_48_bytes_and_8_more_a_member() {
-    let empty = response_len(Vec::new());
-    assert_eq!(empty, 20 + 4);
+    assert_eq!(response_len(Vec::new()), 68 + 4, "no record takes the room of one");
+    let empty = 20 + 4;
     let address = Ipv4Addr::new(10, 1, 0, 7);
     let unique = plain_record(1, ReplicaAddresses::Unique(address));
     let group = plain_record(1, ReplicaAddresses::NormalGroup(address));
