@@ -43,7 +43,7 @@ const SEVERITY_MAX: u32 = 0x0060_0000;
 /// What tshark says of the order of segments where some were lost on the way: true, and no fault.
 const ORDER: [&str; 2] = ["This frame is a (suspected)", "Previous segment(s) not captured"];
 
-fn tshark_is_there() -> bool {
+pub fn tshark_is_there() -> bool {
     let version = Command::new("tshark").arg("--version").stderr(Stdio::null()).output();
     version.is_ok_and(|output| output.status.success())
 }

@@ -48,6 +48,7 @@ mod power_cut;
 mod power_cut_served;
 mod printed_commands;
 mod readme;
+mod real_traffic;
 mod registries;
 mod replication;
 mod report;

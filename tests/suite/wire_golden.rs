@@ -1,6 +1,7 @@
 //! Golden bytes: every message of the name service and of replication, written out by hand from the
 //! layouts of RFC 1002 4.2 and MS-WINSRA 2.2.
 
+pub mod browser;
 pub mod cluster;
 pub mod samples;
 

@@ -1,6 +1,7 @@
 //! Properties of the wire formats: values survive the way to bytes and back, bytes that decode survive
 //! the way to values and back, and no bytes whatever make a decoder panic.
 
+mod browser;
 mod cluster;
 
 use crate::wire_golden::samples;

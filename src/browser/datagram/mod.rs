@@ -84,3 +84,6 @@ impl Machine for DatagramService {
         self.fragments.next_deadline()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,6 +4,7 @@
 //! reached: small numbers that stand for an error, an answer, an event. Bytes that reach a new feature are
 //! worth keeping; that is all the coverage feedback the fuzzer of our own has.
 
+pub mod browser;
 pub mod corpus;
 pub mod decoders;
 pub mod dhcp;
@@ -60,7 +61,7 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: [Target; 10] = [
+pub const TARGETS: [Target; 13] = [
     Target {
         name: "name_service",
         run: decoders::name_service,
@@ -89,6 +90,14 @@ pub const TARGETS: [Target; 10] = [
     Target { name: "cluster", run: decoders::cluster, seeds: corpus::cluster, script: false },
     Target { name: "dhcp", run: dhcp::message, seeds: dhcp::seeds, script: false },
     Target { name: "dhcp_machines", run: dhcp::machines, seeds: dhcp::seeds, script: false },
+    Target { name: "datagram", run: browser::datagram, seeds: browser::packets, script: false },
+    Target { name: "browse_frame", run: browser::frame, seeds: browser::frames, script: false },
+    Target {
+        name: "datagram_service",
+        run: browser::service,
+        seeds: browser::packets,
+        script: false,
+    },
     Target { name: "server", run: server::run, seeds: corpus::scripts, script: true },
     Target { name: "server_w2k3", run: server::run_w2k3, seeds: corpus::scripts, script: true },
 ];

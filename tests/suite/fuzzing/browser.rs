@@ -1,0 +1,95 @@
+//! Port 138: the three decoders, and the datagram service.
+
+use super::Features;
+use crate::wire_golden::browser::{self as golden, FRAME_AT};
+use std::net::Ipv4Addr;
+use winstorm::base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm::browser::datagram::*;
+use winstorm::wire::browse::{BrowseFrame, peek_frame};
+use winstorm::wire::datagram::{DatagramBody, DatagramPacket};
+use winstorm::wire::mailslot::{BROWSE, LANMAN, MailslotStyle, MailslotWrite};
+use winstorm::wire::{NetbiosName, ScopeId};
+
+const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
+
+/// The golden packets, and two fragments.
+pub fn packets() -> Vec<Vec<u8>> {
+    [golden::packets(), fragments()].concat()
+}
+
+/// The messages in the golden packets.
+pub fn frames() -> Vec<Vec<u8>> {
+    golden::packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
+}
+
+/// What an encoder appends.
+pub fn written(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode(&mut bytes);
+    bytes
+}
+
+/// In each layer, what decodes encodes to the same bytes; a peek sees what the decoders see.
+pub fn datagram(data: &[u8], features: &mut Features) {
+    let peeked = peek_frame(data);
+    let Ok(packet) = DatagramPacket::decode(data).inspect_err(|e| features.variant(1, e)) else {
+        return;
+    };
+    assert_eq!(written(|out| packet.encode(out)), data);
+    features.reach(2, u64::from(data[0]) << 1 | u64::from(packet.trailing.is_empty()));
+    let DatagramBody::Whole { section, .. } = packet.body else { return };
+    let Ok(write) = MailslotWrite::decode(section.data).inspect_err(|e| features.variant(3, e))
+    else {
+        return;
+    };
+    assert_eq!(written(|out| write.encode(out)), section.data);
+    let read = BrowseFrame::decode(write.name, write.data).ok();
+    assert_eq!(peeked, read.map(|frame| (section.to.0, frame)));
+    frame(write.data, features);
+}
+
+/// A frame without its envelope, whose counts would stop most changes.
+pub fn frame(data: &[u8], features: &mut Features) {
+    for mailslot in [BROWSE, LANMAN] {
+        match BrowseFrame::decode_with_trailing(mailslot, data) {
+            Ok((frame, trailing)) => {
+                assert_eq!([&written(|out| frame.encode(out)), trailing].concat(), data);
+                features.reach(4, (frame.kind() as u64) << 1 | u64::from(trailing.is_empty()));
+            }
+            Err(error) => features.variant(5, &error),
+        }
+    }
+}
+
+/// Bytes before and between two fragments: nothing is sent in answer, and nothing is kept for long.
+pub fn service(data: &[u8], features: &mut Features) {
+    let (mut service, mut out, halves) = (new_service(), Outbox::default(), fragments());
+    for bytes in [data, &halves[0], data, &halves[1]] {
+        service.handle(DatagramInput::Packet { bytes, holds: &|_| true }, START, &mut out);
+    }
+    service.on_deadline(Now { time: START.time + FRAGMENT_TIMEOUT, ..START }, &mut out);
+    assert_eq!(service.next_deadline(), None);
+    for (place, output) in (0..).zip(&out.items) {
+        match output {
+            DatagramOutput::Delivered(_) => features.reach(place, 0),
+            DatagramOutput::Discarded(why) => features.shape(place, why),
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+fn new_service() -> DatagramService {
+    DatagramService::new(DatagramProfile::default(), Ipv4Addr::new(10, 0, 0, 1), ScopeId::none(), 1)
+}
+
+fn fragments() -> Vec<Vec<u8>> {
+    let (from, to, route) = (NetbiosName::ANY, NetbiosName::ANY, DatagramRoute::Subnet);
+    let write = MailslotWrite::new(MailslotStyle::Plain, BROWSE, &[0; 400]);
+    let mut out = Outbox::default();
+    new_service().handle(DatagramInput::Send { from, to, route, write }, START, &mut out);
+    let bytes = |output: &DatagramOutput| match output {
+        DatagramOutput::Broadcast { bytes } => out.bytes(*bytes).to_vec(),
+        other => panic!("{other:?}"),
+    };
+    out.items.iter().map(bytes).collect()
+}

@@ -1,0 +1,170 @@
+//! Captures of real networks: every packet of UDP 137 and 138 and every message of TCP 42 decodes and encodes
+//! to the same bytes, and tshark finds the same packets and reads the same in them.
+//!
+//! The captures are other people's and not in this repository. `WINSTORM_CAPTURES=FOLDER` names a folder of
+//! `.pcap` and `.pcapng` files; without it the tests that need them say so and pass.
+
+mod capture;
+mod meaning;
+
+use crate::captures_of_scenarios::tshark_is_there;
+use capture::{Captured, Flow};
+use meaning::{Meaning, Read};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use winstorm::wire::replication::FrameReader;
+use winstorm::wire::{datagram, name_service, replication};
+
+const FOLDER: &str = "WINSTORM_CAPTURES";
+/// The packets that are ours to read, as tshark finds them.
+const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && !icmp";
+
+/// How often something was remarked, by port.
+pub type Remarks = BTreeMap<(u16, String), usize>;
+
+/// Past the harness, which would hide it because the test passes.
+fn say_skipped(what: &str) {
+    let _ = std::io::stderr().write_all(format!("SKIPPED: {what}\n").as_bytes());
+}
+
+fn folder() -> Option<PathBuf> {
+    let folder = std::env::var_os(FOLDER).map(PathBuf::from);
+    if folder.is_none() {
+        say_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
+    }
+    folder
+}
+
+fn packets_of(path: &Path) -> Vec<Captured> {
+    capture::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Reads a capture with our decoders and holds that against tshark. Gives what is wrong.
+pub fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
+    let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
+    let mut streams: BTreeMap<_, (Flow, FrameReader)> = BTreeMap::new();
+    for packet in packets_of(path) {
+        let ports: &[u16] = match packet.tcp {
+            Some(_) => &[replication::PORT],
+            None => &[name_service::PORT, datagram::PORT],
+        };
+        let Some(&port) = ports.iter().find(|&&port| packet.has_port(port)) else { continue };
+        let mut meaning = Meaning::default();
+        let read = match packet.tcp {
+            Some(place) => {
+                let (flow, frames) = streams.entry((packet.from, packet.to)).or_default();
+                frames.feed(&flow.add(place, &packet.payload));
+                read_messages(frames, &mut meaning)
+            }
+            None if port == datagram::PORT => meaning.datagram(&packet.payload),
+            None => meaning.name_service(&packet.payload),
+        };
+        match read {
+            Err(error) if packet.is_cut => {
+                meaning.remark(true, &format!("cut by the capture: {error}"))
+            }
+            Err(error) => wrong.push(format!("packet {}: {error}", packet.number)),
+            Ok(()) => {}
+        }
+        for remark in meaning.remarks.drain(..).chain(["all packets".into()]) {
+            *remarks.entry((port, remark)).or_default() += 1;
+        }
+        meanings.insert(packet.number, meaning);
+    }
+    streams.retain(|_, (flow, frames)| flow.has_gap() || frames.pending_len() > 0);
+    wrong.extend(streams.keys().map(|(from, to)| format!("{from} to {to}: bytes are left over")));
+    wrong.extend(differences(path, meanings));
+    wrong.iter().map(|what| format!("{}: {what}", path.display())).collect()
+}
+
+fn read_messages(frames: &mut FrameReader, meaning: &mut Meaning) -> Read {
+    while let Some(frame) = frames.next_frame()? {
+        meaning.replication(frame)?;
+    }
+    Ok(())
+}
+
+/// Where tshark finds other packets than we do, or other values in them.
+fn differences(path: &Path, mut ours: BTreeMap<usize, Meaning>) -> Vec<String> {
+    if !tshark_is_there() {
+        say_skipped("tshark is not installed, no second opinion was heard");
+        return Vec::new();
+    }
+    let fields: BTreeSet<&str> = ours.values().flat_map(|one| one.fields.keys().copied()).collect();
+    let mut command = Command::new("tshark");
+    command.arg("-r").arg(path).args(["-n", "-Y", FILTER, "-T", "json", "-e", "frame.number"]);
+    let output =
+        command.args(fields.iter().flat_map(|field| ["-e", field])).output().expect("tshark");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let theirs: Vec<serde_json::Value> = serde_json::from_slice(&output.stdout).expect("JSON");
+    let mut wrong = Vec::new();
+    for packet in &theirs {
+        let values = |field: &str| -> Vec<String> {
+            let all = packet["_source"]["layers"][field].as_array().into_iter().flatten();
+            all.filter_map(|value| value.as_str()).map(plain).collect()
+        };
+        let number = values("frame.number")[0].parse().expect("a number");
+        let Some(meaning) = ours.remove(&number) else {
+            wrong.push(format!("packet {number} was passed over"));
+            continue;
+        };
+        for (field, own) in meaning.fields.iter().filter(|(field, own)| values(field) != **own) {
+            wrong.push(format!(
+                "packet {number}: {field} is {own:?}, to tshark {:?}",
+                values(field)
+            ));
+        }
+    }
+    wrong.extend(ours.keys().map(|number| format!("tshark does not find packet {number}")));
+    wrong
+}
+
+/// A value of tshark's: a number in decimal, a name without what its suffix is for.
+fn plain(value: &str) -> String {
+    match value.strip_prefix("0x").and_then(|digits| u64::from_str_radix(digits, 16).ok()) {
+        Some(number) => number.to_string(),
+        None => value.find("> (").map_or(value, |end| &value[..=end]).to_string(),
+    }
+}
+
+#[test]
+fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
+    let Some(folder) = folder() else { return };
+    let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
+    let mut remarks = Remarks::new();
+    let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut remarks)).collect();
+    assert!(!remarks.is_empty(), "{} holds no capture of these ports", folder.display());
+    println!("\n| port | in {} captures | count |\n| --- | --- | --- |", files.len());
+    for ((port, what), count) in remarks {
+        println!("| {port} | {what} | {count} |");
+    }
+    assert!(
+        wrong.is_empty(),
+        "{} such as\n{}",
+        wrong.len(),
+        wrong[..wrong.len().min(30)].join("\n")
+    );
+}
+
+#[test]
+fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
+    let mut payloads = crate::wire_golden::browser::packets();
+    payloads.push(payloads[0][..100].to_vec());
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    let mut writer = pcap_file::pcap::PcapWriter::new(file.as_file()).expect("a header");
+    for payload in &payloads {
+        let ip =
+            etherparse::PacketBuilder::ethernet2([2; 6], [0xFF; 6]).ipv4([10; 4], [0xFF; 4], 1);
+        let mut frame = Vec::new();
+        ip.udp(datagram::PORT, datagram::PORT).write(&mut frame, payload).expect("a frame");
+        let packet =
+            pcap_file::pcap::PcapPacket::new(Default::default(), frame.len() as u32, &frame);
+        writer.write_packet(&packet).expect("a packet");
+    }
+    let wrong = check(file.path(), &mut Remarks::new());
+    let damage =
+        format!("packet {}: the datagram says it has 207 bytes and has 86", payloads.len());
+    assert!(wrong.len() == 1 && wrong[0].ends_with(&damage), "{wrong:#?}");
+}
