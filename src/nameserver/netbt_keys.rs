@@ -9,6 +9,7 @@ use crate::base::SimDuration;
 use crate::nbt::{NbtConfig, NbtProfile};
 use crate::registry::services::netbt::{NetBtParameters as Names, NetBtSettings, PARAMETERS};
 use crate::registry::{KeyPath, Registry};
+use crate::wire::ScopeId;
 use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -48,6 +49,7 @@ macro_rules! values {
             match name {
                 $( Names::$value => Some(stringify!($field)), )*
                 Names::NODE_TYPE => Some("node_type"),
+                Names::SCOPE_ID => Some("scope"),
                 _ => None,
             }
         }
@@ -63,6 +65,10 @@ values! {
     WINS_DOWN wins_down time;
     REFRESH_OPCODE refresh_opcode_9 is_opcode_9;
     NO_RELEASE_ON_DEMAND ignores_foreign_demands is_on;
+    ENABLE_LMHOSTS uses_lmhosts is_on;
+    LMHOSTS_TIMEOUT lmhosts_timeout wait;
+    ENABLE_PROXY proxy is_on;
+    PROXY_CHECKS proxy_checks_claims is_on;
 }
 
 fn tries(number: u32) -> Result<u8, &'static str> {
@@ -90,6 +96,7 @@ fn is_on(number: u32) -> Result<bool, &'static str> {
 pub struct NetBtKeys {
     numbers: Vec<(&'static str, u32)>,
     servers: Vec<Ipv4Addr>,
+    scope: Option<ScopeId>,
 }
 
 impl NetBtKeys {
@@ -97,7 +104,8 @@ impl NetBtKeys {
         let key = KeyPath::parse(PARAMETERS).expect("a constant of this program");
         let number = |name: &&'static str| Some((*name, registry.get(&key, name)?.as_dword()?));
         let numbers = Names::NAMES.iter().filter_map(number).collect();
-        NetBtKeys { numbers, servers: NetBtSettings::read(registry).is.servers }
+        let NetBtSettings { servers, scope, .. } = NetBtSettings::read(registry).is;
+        NetBtKeys { numbers, servers, scope }
     }
 
     /// How a client starts whose keys now say this: as installed, except for what was changed there since,
@@ -125,6 +133,11 @@ impl NetBtKeys {
             same if same == self.node_type() => config.node_type,
             Some(number) => NodeType::from_number(number).or(config.node_type),
         };
+        new.keeps_node_type = plain.keeps_node_type || now.number(Names::NODE_TYPE).is_some();
+        if now.scope != self.scope {
+            new.keeps_scope = plain.keeps_scope || now.scope.is_some();
+            new.scope = now.scope.as_ref().unwrap_or(&plain.scope).clone();
+        }
         let servers = match &now.servers {
             same if *same == self.servers => Arc::clone(servers),
             none if none.is_empty() => Arc::clone(plain_servers),
@@ -151,7 +164,7 @@ mod tests {
     const SERVERS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
 
     fn keys(numbers: &[(&'static str, u32)], servers: &[Ipv4Addr]) -> NetBtKeys {
-        NetBtKeys { numbers: numbers.to_vec(), servers: servers.to_vec() }
+        NetBtKeys { numbers: numbers.to_vec(), servers: servers.to_vec(), scope: None }
     }
 
     /// A client whose registry says 10 s for servers, node type P and the second server, and whose scenario

@@ -12,11 +12,11 @@
 
 use crate::base::CpuWork;
 use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
-use crate::wire::Suffix;
 use crate::wire::name_service::{
-    NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NBSTAT, compose, peek,
+    NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode, TYPE_NBSTAT, compose, peek,
     peek_is_of_member, peek_name,
 };
+use crate::wire::{ScopeId, Suffix};
 use std::net::Ipv4Addr;
 
 /// Where the type of a question without scope stands: behind the header and the name with its root label.
@@ -43,11 +43,7 @@ impl Addressee {
         let Some((_, flags)) = peek(bytes) else { return Addressee::Server(CpuWork::Query) };
         let work = match flags.opcode() {
             _ if flags.is_response() => return Addressee::Answer,
-            Opcode::Query
-                if bytes.get(TYPE_AT..TYPE_AT + 2) == Some(&TYPE_NBSTAT.to_be_bytes()) =>
-            {
-                return Addressee::Host;
-            }
+            Opcode::Query if asks_status(bytes) => return Addressee::Host,
             Opcode::Query | Opcode::Wack | Opcode::Unknown(_) => {
                 return Addressee::Server(CpuWork::Query);
             }
@@ -57,10 +53,34 @@ impl Addressee {
             | Opcode::Refresh
             | Opcode::RefreshAlternate => CpuWork::Registration,
         };
-        let name = bytes.get(..TYPE_AT).and_then(peek_name);
+        let name = peek_name(bytes);
         let held = host.and_then(|host| host.owned_names().find(|own| Some(own.name) == name));
         let held = held.filter(|own| matches!(own.state, NameState::Registered { .. }));
+        let held = held.filter(|_| host.is_some_and(|host| is_in(&host.config().scope, bytes)));
         held.map_or(Addressee::Server(work), |held| Addressee::Claim(work, held))
+    }
+}
+
+/// Whether the name of the question ends without a scope, as nearly all do.
+fn lacks_scope(bytes: &[u8]) -> bool {
+    bytes.get(TYPE_AT - 1) == Some(&0)
+}
+
+fn question(bytes: &[u8]) -> Option<Question> {
+    NamePacket::decode(bytes).ok()?.question
+}
+
+fn asks_status(bytes: &[u8]) -> bool {
+    match lacks_scope(bytes) {
+        true => bytes.get(TYPE_AT..TYPE_AT + 2) == Some(&TYPE_NBSTAT.to_be_bytes()),
+        false => question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT),
+    }
+}
+
+fn is_in(scope: &ScopeId, bytes: &[u8]) -> bool {
+    match scope.is_none() {
+        true => lacks_scope(bytes),
+        false => question(bytes).is_some_and(|question| question.scope == *scope),
     }
 }
 

@@ -7,6 +7,9 @@ use crate::base::SimTime;
 use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;
 
+/// Addresses an answer can hold: what WINS keeps for a name.
+pub const ADDRESSES_MAX: usize = 25;
+
 /// A remembered answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct CacheEntry {
@@ -63,6 +66,11 @@ impl Cache {
                 self.entries.insert(index, entry);
             }
         }
+    }
+
+    /// Forgets one name.
+    pub fn forget(&mut self, name: &NetbiosName) {
+        self.entries.retain(|entry| entry.name != *name);
     }
 
     /// Forgets everything, and gives the memory back.

@@ -1,8 +1,8 @@
 //! Calls of another service of the host ([`NameCall`]): its claims, and what it is told of them.
 
 use super::cache::CacheEntry;
-use super::caller::CallerClaim;
 use super::client::NbtClient;
+use super::errands::{CallerClaim, StatusPurpose};
 use super::identity::StartupName;
 use super::name_table::ALL_ADAPTERS;
 use super::query::{Asker, Query};
@@ -30,7 +30,7 @@ impl NbtClient {
                 self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);
             }
             NameCall::NodeStatus { request, name, address } => {
-                if !self.ask_status(request, false, name, address, now) {
+                if !self.ask_status(StatusPurpose::Call(request), name, address, now) {
                     out.push(NameReply::NodeStatus { request, address, names: Vec::new() }.into());
                 }
             }
@@ -43,7 +43,7 @@ impl NbtClient {
                 self.remember(CacheEntry::new(name, address), now)
             }
             NameCall::Settings => {
-                self.caller.get_or_insert_default().wants_settings = true;
+                self.errands.get_or_insert_default().wants_settings = true;
                 self.tell_settings(out);
             }
         }
@@ -70,20 +70,26 @@ impl NbtClient {
         let Some(index) = self.find_on(&name, adapter) else {
             return out.push(NameReply::Refused { name, adapter, by: self.address }.into());
         };
-        self.caller.get_or_insert_default().claims.push(CallerClaim { name, adapter, told: false });
+        self.errands.get_or_insert_default().claims.push(CallerClaim {
+            name,
+            adapter,
+            told: false,
+        });
         self.tell_if_held(index, out);
     }
 
     /// Whether there was such a claim.
     fn forget_claim(&mut self, name: NetbiosName, adapter: u8) -> bool {
         let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
-        self.caller.as_mut().is_some_and(|caller| caller.claims.extract_if(.., is_it).count() > 0)
+        self.errands
+            .as_mut()
+            .is_some_and(|errands| errands.claims.extract_if(.., is_it).count() > 0)
     }
 
     /// Answers the claims that wait for this name, if it is held.
     pub(super) fn tell_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
-        let (Some(caller), held) = (&mut self.caller, &self.names[index]) else { return };
-        for claim in &mut caller.claims {
+        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
+        for claim in &mut errands.claims {
             if !claim.told && claim.name == held.name && held.is_on(claim.adapter) && held.is_held()
             {
                 claim.told = true;
@@ -94,11 +100,11 @@ impl NbtClient {
 
     /// Ends the claims to a name that is in conflict. If nobody else uses it, it leaves the table.
     pub(super) fn tell_refused(&mut self, index: usize, by: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
-        let (Some(caller), held) = (&mut self.caller, &self.names[index]) else { return };
+        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
         let is_lost =
             |claim: &mut CallerClaim| claim.name == held.name && held.is_on(claim.adapter);
         let mut users = held.users;
-        for CallerClaim { name, adapter, .. } in caller.claims.extract_if(.., is_lost) {
+        for CallerClaim { name, adapter, .. } in errands.claims.extract_if(.., is_lost) {
             users = users.saturating_sub(1);
             out.push(NameReply::Refused { name, adapter, by }.into());
         }
@@ -111,7 +117,7 @@ impl NbtClient {
 
     /// Tells how the client is set up, if somebody wants to know.
     pub(super) fn tell_settings(&self, out: &mut Outbox<NbtOutput>) {
-        if self.caller.as_ref().is_some_and(|caller| caller.wants_settings) {
+        if self.errands.as_ref().is_some_and(|errands| errands.wants_settings) {
             let (scope, node_type) = (self.config.scope.clone(), self.node_type());
             out.push(NameReply::Settings { scope, node_type, has_server: self.will_ask() }.into());
         }

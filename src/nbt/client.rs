@@ -1,7 +1,7 @@
 //! The client itself: its parts, its inputs, its deadlines.
 
 use super::cache::Cache;
-use super::caller::Caller;
+use super::errands::Errands;
 use super::identity::{Identity, MSBROWSE, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::query::{Asker, Query};
@@ -26,8 +26,8 @@ pub struct NbtClient {
     pub(super) names: Vec<LocalName>,
     pub(super) queries: Vec<Query>,
     pub(super) cache: Cache,
-    /// What a service that makes calls waits for; most hosts have none.
-    pub(super) caller: Option<Box<Caller>>,
+    /// Most hosts have none.
+    pub(super) errands: Option<Box<Errands>>,
     /// Addresses behind the first, on a multihomed host.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
@@ -44,6 +44,8 @@ pub struct NbtClient {
     pub(super) granted: bool,
     /// The Server service has stopped once, and its name is not registered again (Q139932).
     server_name_lost: bool,
+    /// Servers are told of the first address only, since an `nbtstat -RR` (Q304559).
+    pub(super) adapters_forgotten: bool,
     /// The address of the adapter is not known here.
     pub(super) adapter_unknown: bool,
 }
@@ -101,7 +103,7 @@ impl NbtClient {
             names: Vec::new(),
             queries: Vec::new(),
             cache: Cache::default(),
-            caller: None,
+            errands: None,
             more_addresses: more.into(),
             choice: ServerChoice::new(),
             stray: 0,
@@ -112,6 +114,7 @@ impl NbtClient {
             life: NbtLife::Off,
             granted: false,
             server_name_lost: false,
+            adapters_forgotten: false,
             adapter_unknown: false,
         }
     }
@@ -176,7 +179,7 @@ impl NbtClient {
             + self.queries.capacity() * size_of::<Query>()
             + size_of_val(&*self.more_addresses)
             + self.cache.heap_bytes()
-            + self.caller.as_ref().map_or(0, |caller| caller.memory_bytes())
+            + self.errands.as_ref().map_or(0, |errands| errands.memory_bytes())
     }
 
     pub(super) fn is_up(&self) -> bool {
@@ -227,7 +230,6 @@ impl NbtClient {
             && (name.suffix() == Suffix::LOCAL_MASTER || *name == MSBROWSE);
         match self.node_type() {
             NodeType::M | NodeType::H if stays_local => NodeType::B,
-            NodeType::M | NodeType::H if *name == NetbiosName::ALL_DOMAIN_MASTERS => NodeType::P,
             usual => usual,
         }
     }
@@ -335,6 +337,9 @@ impl NbtClient {
             return;
         }
         self.life = NbtLife::Running;
+        if !self.config.profile.preloads_before_network {
+            self.preload(Vec::new(), now);
+        }
         for held in &mut self.names {
             held.timer = now + self.config.profile.service_spacing * u64::from(held.service);
             out.push(held.state_output());
@@ -354,7 +359,7 @@ impl NbtClient {
         for query in std::mem::take(&mut self.queries) {
             self.answer(&query, Resolution::NotFound, Answered::Nobody, now, out);
         }
-        self.give_up_statuses(out);
+        self.give_up_statuses(now, out);
         let releases_all = self.config.profile.releases_all_at_shutdown;
         let stays = |suffix| {
             matches!(suffix, Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS)
@@ -492,6 +497,7 @@ impl NbtClient {
         }
         self.choice = ServerChoice::new();
         self.granted = false;
+        self.adapters_forgotten = self.config.profile.reregisters_first_adapter;
         for index in (0..self.names.len()).rev() {
             if self.names[index].state == NameState::Conflict {
                 self.set_state(index, NameState::Registering, out);
@@ -508,7 +514,7 @@ impl NbtClient {
             return None;
         }
         let mut first = (self.choice.probe_at, NbtDue::Probe);
-        if let Some((at, index)) = self.caller.as_ref().and_then(|caller| caller.first_status())
+        if let Some((at, index)) = self.errands.as_ref().and_then(|errands| errands.first_status())
             && at <= first.0
         {
             first = (at, NbtDue::Status(index));
@@ -605,6 +611,11 @@ impl Machine for NbtClient {
                     self.receive(from, broadcast, packet, now, out);
                 }
             }
+            NbtInput::Overheard { from, subnet, bytes } => {
+                if let Ok(packet) = &NamePacket::decode(bytes) {
+                    self.overhear(from, subnet, packet, now, out);
+                }
+            }
             NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
             NbtInput::Resolve { request, name } => {
                 self.resolve(Query::new(Asker::Program(request), name, now), now, out);
@@ -630,10 +641,17 @@ impl Machine for NbtClient {
             }
             NbtInput::SetServers { servers } => self.set_servers(servers, now, out),
             NbtInput::Configure { config } => {
+                if config.scope != self.config.scope {
+                    self.cache.purge();
+                }
                 (self.config, self.choice) = (config, ServerChoice::new());
                 self.claim_anew(now, out);
             }
             NbtInput::Purge => self.cache.purge(),
+            NbtInput::Reload => {
+                self.cache.purge();
+                self.preload(Vec::new(), now);
+            }
             NbtInput::ReleaseRefresh => self.release_refresh(now, out),
         }
         self.act(now, out);

@@ -166,6 +166,7 @@ impl NbtClient {
         let statistics = NodeStatistics::new(self.unit_id());
         self.reply(from, out, |buffer| {
             compose::node_status_response(id, name, scope, &names, &statistics, buffer);
+            buffer.resize(buffer.len() + usize::from(self.config.profile.status_padding), 0);
         });
     }
 

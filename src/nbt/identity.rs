@@ -19,6 +19,50 @@ pub enum Role {
     PrimaryController,
 }
 
+/// A service with names of its own (Q163409).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum NamedService {
+    /// Internet Information Server: the group `INet~Services` 1C and `IS~computer` 00.
+    Iis,
+    /// Remote access server: 06.
+    RasServer,
+    /// Remote access client: 21.
+    RasClient,
+    /// Network DDE: 1F.
+    NetDde,
+    /// Exchange 5: 22, 23, 24, 6A and 87.
+    Exchange,
+    /// The agents of Systems Management Server: 43 to 46.
+    Sms,
+    /// The agent of Network Monitor: BE, filled up with `+`.
+    MonitorAgent,
+    /// Network Monitor: BF, filled up with `+`.
+    Monitor,
+}
+
+impl NamedService {
+    /// Its names on this computer.
+    pub fn names(self, computer: NetbiosName) -> Vec<(NetbiosName, NameUse)> {
+        let (prefix, filler, suffixes): (&[u8], u8, &[u8]) = match self {
+            NamedService::Iis => (b"IS~", b' ', &[0x00]),
+            NamedService::RasServer => (b"", b' ', &[0x06]),
+            NamedService::RasClient => (b"", b' ', &[0x21]),
+            NamedService::NetDde => (b"", b' ', &[0x1F]),
+            NamedService::Exchange => (b"", b' ', &[0x22, 0x23, 0x24, 0x6A, 0x87]),
+            NamedService::Sms => (b"", b' ', &[0x43, 0x44, 0x45, 0x46]),
+            NamedService::MonitorAgent => (b"", b'+', &[0xBE]),
+            NamedService::Monitor => (b"", b'+', &[0xBF]),
+        };
+        let mut letters = prefix.iter().chain(computer.base()).copied();
+        let name =
+            NetbiosName::from_bytes(std::array::from_fn(|_| letters.next().unwrap_or(filler)));
+        let unique =
+            suffixes.iter().map(|&suffix| (name.with_suffix(Suffix(suffix)), NameUse::Unique));
+        let web_servers = (NetbiosName::from_bytes(*b"INet~Services  \x1C"), NameUse::Group);
+        unique.chain((self == NamedService::Iis).then_some(web_servers)).collect()
+    }
+}
+
 /// A name a host claims at start-up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StartupName {

@@ -55,6 +55,8 @@ pub struct NbtProfile {
     /// Seconds of life in its answers and its claims at a server, as captured. WINS grants its own renewal
     /// interval instead (Q176505).
     pub name_ttl: u32,
+    /// Zeros behind a node status answer: XP leaves room for three more names (captured).
+    pub status_padding: u8,
     /// Life of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
     pub cache_life: SimDuration,
     /// Names the cache holds at most; the one that would expire first makes room. Chosen: a client
@@ -126,6 +128,36 @@ pub struct NbtProfile {
     /// Whether one of several addresses is near is asked of the bits of the subnet's number instead of its
     /// mask (Q139985, Q141514): Windows 95, and NT until 3.51 SP4.
     pub ands_subnets: bool,
+    /// Whether LMHOSTS is read (EnableLMHOSTS).
+    pub uses_lmhosts: bool,
+    /// Reading LMHOSTS ends after twice this (LmhostsTimeout).
+    pub lmhosts_timeout: SimDuration,
+    /// Lines with #PRE that are loaded (Q126263).
+    pub preloads_max: u32,
+    /// Lines with #DOM that count for one domain (Q130273).
+    pub domain_lines_max: u8,
+    /// All files of a #BEGIN_ALTERNATE block are read (Q247682).
+    pub reads_all_alternates: bool,
+    /// Lines with #MH make one answer (Q249866).
+    pub joins_multihomed_lines: bool,
+    /// At the start no file of a server can be included (Q120896).
+    pub preloads_before_network: bool,
+    /// Whether it answers for WINS to B-nodes (EnableProxy).
+    pub proxy: bool,
+    /// A proxy refuses names that WINS has (EnableProxyRegCheck).
+    pub proxy_checks_claims: bool,
+    /// The dialog turns a typed scope into capitals (Q163112).
+    pub capitalizes_scope: bool,
+    /// With servers of its own it ignores option 46 (Q142042).
+    pub typed_servers_make_h: bool,
+    /// An M-node swaps its servers for each unanswered name (Q151472).
+    pub swaps_for_each_name: bool,
+    /// Names with several addresses are not refreshed (Q150144).
+    pub skips_multihomed_refresh: bool,
+    /// Shutting down releases the first address only (Q184832).
+    pub releases_first_adapter: bool,
+    /// nbtstat -RR registers the first address only (Q304559).
+    pub reregisters_first_adapter: bool,
 }
 
 impl NbtProfile {
@@ -133,6 +165,9 @@ impl NbtProfile {
     pub fn nt35() -> NbtProfile {
         NbtProfile {
             label: "nt35",
+            domain_lines_max: 5,
+            skips_multihomed_refresh: false,
+            releases_first_adapter: false,
             asks_next_on_negative: false,
             return_rule: ReturnRule::Never,
             releases_all_at_shutdown: true,
@@ -147,6 +182,11 @@ impl NbtProfile {
     pub fn nt351() -> NbtProfile {
         NbtProfile {
             label: "nt351",
+            reads_all_alternates: false,
+            capitalizes_scope: false,
+            skips_multihomed_refresh: true,
+            releases_first_adapter: true,
+            reregisters_first_adapter: false,
             cache_life: SimDuration::from_secs(600),
             releases_all_at_shutdown: false,
             failure_refreshes_all: true,
@@ -178,6 +218,7 @@ impl NbtProfile {
             broadcasts_at_shutdown: true,
             broadcast_ttl: 300_000,
             name_ttl: 300_000,
+            status_padding: 0,
             cache_life: SimDuration::from_secs(660),
             cache_capacity: 256,
             initial_refresh: SimDuration::from_secs(960),
@@ -210,6 +251,21 @@ impl NbtProfile {
             single_server_stays_b: false,
             pings_addresses: service_pack >= 2,
             ands_subnets: false,
+            uses_lmhosts: true,
+            lmhosts_timeout: SimDuration::from_secs(6),
+            preloads_max: u32::MAX,
+            domain_lines_max: 25,
+            reads_all_alternates: true,
+            joins_multihomed_lines: false,
+            preloads_before_network: false,
+            proxy: false,
+            proxy_checks_claims: false,
+            capitalizes_scope: true,
+            typed_servers_make_h: false,
+            swaps_for_each_name: false,
+            skips_multihomed_refresh: false,
+            releases_first_adapter: service_pack < 4,
+            reregisters_first_adapter: service_pack >= 4,
         }
     }
 
@@ -217,6 +273,9 @@ impl NbtProfile {
     pub fn w95() -> NbtProfile {
         NbtProfile {
             label: "w95",
+            typed_servers_make_h: true,
+            skips_multihomed_refresh: false,
+            releases_first_adapter: false,
             return_rule: ReturnRule::Never,
             releases_all_at_shutdown: true,
             failure_refreshes_all: false,
@@ -230,6 +289,10 @@ impl NbtProfile {
     pub fn wfw() -> NbtProfile {
         NbtProfile {
             label: "wfw",
+            preloads_max: 100,
+            preloads_before_network: true,
+            swaps_for_each_name: true,
+            typed_servers_make_h: false,
             refresh_every: Some(SimDuration::from_mins(16)),
             ..NbtProfile::w95()
         }
@@ -237,12 +300,12 @@ impl NbtProfile {
 
     /// Windows 98.
     pub fn w98() -> NbtProfile {
-        NbtProfile { label: "w98", ands_subnets: false, ..NbtProfile::w95() }
+        NbtProfile { label: "w98", servers_max: 12, ands_subnets: false, ..NbtProfile::w95() }
     }
 
     /// Windows XP: as Windows 2000.
     pub fn xp() -> NbtProfile {
-        NbtProfile { label: "xp", ..NbtProfile::w2k() }
+        NbtProfile { label: "xp", status_padding: 54, ..NbtProfile::w2k() }
     }
 
     /// Samba's nmbd 4.17 on its subnet, as measured. What it does when servers fail was not: that is as in
@@ -269,6 +332,10 @@ impl NbtProfile {
     pub fn w2k() -> NbtProfile {
         NbtProfile {
             label: "w2k",
+            reads_all_alternates: false,
+            joins_multihomed_lines: true,
+            capitalizes_scope: false,
+            reregisters_first_adapter: false,
             cache_life: SimDuration::from_secs(600),
             servers_max: 12,
             return_rule: ReturnRule::Cycle { interval: SimDuration::from_mins(10), tries: 6 },

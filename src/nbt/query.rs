@@ -13,6 +13,8 @@ pub(super) enum Asker {
     Service(u32),
     /// The same, for the list of domain masters.
     DomainList(u32),
+    /// The proxy agent, which only wants it in the cache.
+    Proxy,
 }
 
 /// Where a query stands.
@@ -24,6 +26,8 @@ pub(super) enum QueryPhase {
     Wait,
     /// A request has been broadcast.
     Broadcast,
+    /// The LMHOSTS file is being read.
+    File,
     /// Another query for the same name is on its way; its answer serves.
     Follow,
 }
@@ -72,6 +76,13 @@ impl Query {
 
     /// Whether one answer serves both.
     pub fn goes_with(&self, other: &Query) -> bool {
-        self.name == other.name && self.adapter == other.adapter
+        self.name == other.name
+            && self.adapter == other.adapter
+            && self.is_for_servers() == other.is_for_servers()
+    }
+
+    /// Whether nobody but servers is asked.
+    pub fn is_for_servers(&self) -> bool {
+        matches!(self.asker, Asker::Proxy | Asker::DomainList(_))
     }
 }

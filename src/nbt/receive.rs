@@ -76,7 +76,7 @@ impl NbtClient {
         match packet.flags.opcode() {
             Opcode::Query => {
                 self.receive_query_answer(packet, name, from, now, out)
-                    || self.receive_status(packet, name, out)
+                    || self.receive_status(packet, name, now, out)
             }
             Opcode::Wack => self.receive_wack(packet, name, from, now),
             Opcode::Registration
@@ -134,7 +134,7 @@ impl NbtClient {
             let may_answer = match query.phase {
                 QueryPhase::Ask => self.server_list()[usize::from(query.server)] == from,
                 QueryPhase::Broadcast => true,
-                QueryPhase::Wait | QueryPhase::Follow => false,
+                QueryPhase::File | QueryPhase::Wait | QueryPhase::Follow => false,
             };
             query.id == id && query.name == *name && may_answer
         })

@@ -22,9 +22,11 @@ impl NbtClient {
     /// Sets the timers of all names that wait for a refresh.
     pub(super) fn set_refresh_timers(&mut self) {
         let wait = self.refresh_wait();
+        let skips = self.config.profile.skips_multihomed_refresh && !self.more_addresses.is_empty();
         for held in &mut self.names {
             let waits = held.phase == NamePhase::Idle && held.is_at_server();
             if waits && !held.failed && !held.claim_again {
+                let wait = wait.filter(|_| !skips || held.is_group());
                 held.timer = wait.map_or(SimTime::MAX, |wait| held.granted_at + at_least(wait));
             }
         }

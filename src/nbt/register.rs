@@ -158,6 +158,7 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let count = self.server_count();
+        let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {
@@ -166,7 +167,12 @@ impl NbtClient {
             NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
             _ if held.turns + 1 < count => {
                 held.turns += 1;
-                let next = (held.server + 1) % count;
+                let mut next = (held.server + 1) % count;
+                if swaps {
+                    // Another name may have swapped them a moment ago: then this one swaps them back.
+                    next = (self.choice.current + 1) % count;
+                    self.use_server(next, now, out);
+                }
                 self.turn_to(index, next, now, out);
             }
             _ => self.all_servers_failed(index, now, out),
@@ -226,7 +232,7 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let more = self.addresses_of(index).1.len();
+        let more = if self.adapters_forgotten { 0 } else { self.addresses_of(index).1.len() };
         let held = &mut self.names[index];
         let (server, phase) = (held.server, held.phase);
         // RFC 1002 4.2.5: a time to live of zero is without end.

@@ -1,7 +1,7 @@
-//! Looking names up: local names, cache, servers and subnet in the order of the node type
+//! Looking names up: local names, cache, servers and subnet in the order of the node type, then LMHOSTS
 //! (MS-NBTE 3.1.4.2, Q137780, Q222840).
 
-use super::cache::CacheEntry;
+use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Asker, Query, QueryPhase};
 use super::servers::{ServerStanding, tries_of, wait_after};
@@ -15,9 +15,6 @@ use std::net::Ipv4Addr;
 
 /// Look-ups outstanding at most. Chosen: programs of one host wait for far fewer at a time.
 pub const QUERIES_MAX: usize = 256;
-
-/// Addresses an answer can hold: what WINS keeps for a name.
-pub const ADDRESSES_MAX: usize = 25;
 
 impl NbtClient {
     /// Begins a look-up, and ends it at once where no packet is needed.
@@ -50,13 +47,21 @@ impl NbtClient {
             let (first, more) = self.addresses_of(index);
             return Some((found(first, more, false, out), Answered::Local));
         }
+        if let Some(entry) = self.preloaded(*name) {
+            return Some((found(entry.first, &entry.more, entry.group, out), Answered::Lmhosts));
+        }
         let entry = self.cache.get(name, now)?;
         Some((found(entry.first, &entry.more, entry.group, out), Answered::Cache))
     }
 
+    fn procedure_of(&self, index: usize) -> NodeType {
+        let query = &self.queries[index];
+        if query.is_for_servers() { NodeType::P } else { self.resolves_as(&query.name) }
+    }
+
     /// Sends a query on its way from the beginning.
     fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        match self.resolves_as(&self.queries[index].name) {
+        match self.procedure_of(index) {
             NodeType::B | NodeType::M => self.ask(index, None, now, out),
             NodeType::P | NodeType::H => self.query_servers(index, now, out),
         }
@@ -100,10 +105,13 @@ impl NbtClient {
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
         let tries = tries_of(&self.config.profile, query.phase == QueryPhase::Broadcast);
-        let asks_next = self.resolves_as(&query.name) == NodeType::M;
+        let asks_next = self.procedure_of(index) == NodeType::M;
         match query.phase {
             QueryPhase::Wait => self.query_next(index, now, out),
             QueryPhase::Follow => self.queries[index].timer = SimTime::MAX,
+            QueryPhase::File => {
+                self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out)
+            }
             _ if query.tries < tries => self.send_query(index, now, out),
             QueryPhase::Ask => self.query_unanswered(index, now, out),
             QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
@@ -144,7 +152,7 @@ impl NbtClient {
     }
 
     fn servers_are_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.resolves_as(&self.queries[index].name) == NodeType::H {
+        if self.procedure_of(index) == NodeType::H {
             self.ask(index, None, now, out);
         } else {
             self.not_found(index, now, out);
@@ -152,6 +160,9 @@ impl NbtClient {
     }
 
     fn not_found(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if !self.queries[index].is_for_servers() && self.consult_file(index, now, out) {
+            return;
+        }
         let query = &self.queries[index];
         let source = match query.phase {
             QueryPhase::Broadcast => Answered::Broadcast,
@@ -161,8 +172,22 @@ impl NbtClient {
         self.finish(index, Resolution::NotFound, source, now, out);
     }
 
+    /// Ends a query with an answer, which is kept.
+    pub(super) fn finish_with(
+        &mut self,
+        index: usize,
+        entry: CacheEntry,
+        source: Answered,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let resolution = found(entry.first, &entry.more, entry.group, out);
+        self.remember(entry, now);
+        self.finish(index, resolution, source, now, out);
+    }
+
     /// Ends all queries for the name of this one.
-    fn finish(
+    pub(super) fn finish(
         &mut self,
         index: usize,
         resolution: Resolution,
@@ -207,6 +232,7 @@ impl NbtClient {
                     NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
                 );
             }
+            Asker::Proxy => {}
             Asker::DomainList(request) => {
                 let masters = Vec::from_iter(resolution.addresses(out));
                 self.ask_domain_masters(request, &masters, now, out);
@@ -260,12 +286,10 @@ impl NbtClient {
         }
         let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
         let (group, first) = (first.flags.is_group(), first.address);
-        let resolution = found(first, &more, group, out);
         let entry =
             CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
-        self.remember(entry, now);
         let source = if by_server { Answered::Wins(from) } else { Answered::Broadcast };
-        self.finish(index, resolution, source, now, out);
+        self.finish_with(index, entry, source, now, out);
     }
 
     /// A query's server said no.

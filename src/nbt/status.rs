@@ -1,8 +1,8 @@
 //! Asking other hosts for their names (RFC 1002 4.2.17), and the list of domain masters that is made so: the
 //! server says where they are, and each of them who it is (Q120151).
 
-use super::caller::StatusRequest;
 use super::client::NbtClient;
+use super::errands::{StatusPurpose, StatusRequest};
 use super::resolve::QUERIES_MAX;
 use super::servers::{tries_of, wait_after};
 use super::types::NbtOutput;
@@ -16,25 +16,16 @@ impl NbtClient {
     /// Makes a request due at once; false if the client is not running or full.
     pub(super) fn ask_status(
         &mut self,
-        request: u32,
-        for_list: bool,
+        purpose: StatusPurpose,
         name: NetbiosName,
         address: Ipv4Addr,
         now: SimTime,
     ) -> bool {
         let (id, runs) = (self.new_id(), self.is_running());
-        let statuses = &mut self.caller.get_or_insert_default().statuses;
+        let statuses = &mut self.errands.get_or_insert_default().statuses;
         let fits = runs && statuses.len() < QUERIES_MAX;
         if fits {
-            statuses.push(StatusRequest {
-                request,
-                for_list,
-                name,
-                address,
-                id,
-                tries: 0,
-                timer: now,
-            });
+            statuses.push(StatusRequest { purpose, name, address, id, tries: 0, timer: now });
         }
         fits
     }
@@ -48,23 +39,23 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         for &address in masters {
-            self.ask_status(request, true, NetbiosName::ANY, address, now);
+            self.ask_status(StatusPurpose::DomainList(request), NetbiosName::ANY, address, now);
         }
         self.tell_list_if_whole(request, out);
     }
 
     /// A request is to be sent, or has been waited for long enough.
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let Some(caller) = &mut self.caller else { return };
-        let (status, profile) = (&mut caller.statuses[index], &self.config.profile);
+        let Some(errands) = &mut self.errands else { return };
+        let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
         if status.tries >= tries_of(profile, false) {
-            return self.end_status(index, Vec::new(), out);
+            return self.end_status(index, Vec::new(), now, out);
         }
         status.tries += 1;
         status.timer = now + wait_after(profile, false, status.tries);
         let StatusRequest { id, name, address, .. } = *status;
         if self.has_address(address) {
-            return self.end_status(index, self.status_names(), out);
+            return self.end_status(index, self.status_names(), now, out);
         }
         self.send(address, out, |to| {
             compose::node_status_request(id, &name, &self.config.scope, false, to)
@@ -77,22 +68,24 @@ impl NbtClient {
         &mut self,
         packet: &NamePacket<'_>,
         name: &NetbiosName,
+        now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) -> bool {
         let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
-        let index = self.caller.as_ref().and_then(|caller| caller.statuses.iter().position(is_it));
+        let index =
+            self.errands.as_ref().and_then(|errands| errands.statuses.iter().position(is_it));
         let record = packet.answer.as_ref().filter(|record| record.rr_type == TYPE_NBSTAT);
         let Some((index, table)) = index.zip(record.and_then(|record| record.node_status())) else {
             return false;
         };
-        self.end_status(index, table.names().collect(), out);
+        self.end_status(index, table.names().collect(), now, out);
         true
     }
 
     /// Nothing is waited for any more.
-    pub(super) fn give_up_statuses(&mut self, out: &mut Outbox<NbtOutput>) {
-        while self.caller.as_ref().is_some_and(|caller| !caller.statuses.is_empty()) {
-            self.end_status(0, Vec::new(), out);
+    pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        while self.errands.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
+            self.end_status(0, Vec::new(), now, out);
         }
     }
 
@@ -100,13 +93,24 @@ impl NbtClient {
         &mut self,
         index: usize,
         names: Vec<NodeStatusName>,
+        now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let Some(caller) = &mut self.caller else { return };
-        let StatusRequest { request, for_list, address, .. } = caller.statuses.remove(index);
-        if !for_list {
-            return out.push(NameReply::NodeStatus { request, address, names }.into());
-        }
+        let Some(errands) = &mut self.errands else { return };
+        let StatusRequest { purpose, name, address, .. } = errands.statuses.remove(index);
+        let request = match purpose {
+            StatusPurpose::Call(request) => {
+                return out.push(NameReply::NodeStatus { request, address, names }.into());
+            }
+            StatusPurpose::File(mut reading) => {
+                reading.tried.push((
+                    (name, address),
+                    self.has_address(address) || names.iter().any(|own| own.name == name),
+                ));
+                return self.read_on(reading, now, out);
+            }
+            StatusPurpose::DomainList(request) => request,
+        };
         let unique = |suffix| {
             let held = names.iter().filter(|own| !own.flags.is_group() && !own.flags.is_conflict());
             held.map(|own| own.name).find(|name| name.suffix() == suffix)
@@ -114,17 +118,21 @@ impl NbtClient {
         if let Some((domain, computer)) =
             unique(Suffix::DOMAIN_MASTER).zip(unique(Suffix::WORKSTATION))
         {
-            caller.masters.push((request, FoundDomainMaster { domain, computer, address }));
+            errands.masters.push((request, FoundDomainMaster { domain, computer, address }));
         }
         self.tell_list_if_whole(request, out);
     }
 
     fn tell_list_if_whole(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
-        let caller = self.caller.get_or_insert_default();
-        if caller.statuses.iter().any(|status| status.for_list && status.request == request) {
+        let errands = self.errands.get_or_insert_default();
+        if errands
+            .statuses
+            .iter()
+            .any(|status| status.purpose == StatusPurpose::DomainList(request))
+        {
             return;
         }
-        let found = caller.masters.extract_if(.., |(list, _)| *list == request);
+        let found = errands.masters.extract_if(.., |(list, _)| *list == request);
         let mut masters = Vec::from_iter(found.map(|(_, master)| master));
         masters.sort_unstable();
         masters.dedup_by_key(|master| master.domain);

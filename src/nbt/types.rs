@@ -1,5 +1,7 @@
 //! What goes into the client and what comes out of it.
 
+use super::choice::OwnSubnet;
+use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use crate::base::{ByteRange, Outbox, SimTime};
 use crate::wire::name_calls::{NameCall, NameReply};
@@ -26,12 +28,25 @@ pub struct NbtConfig {
     pub node_type: Option<NodeType>,
     /// The NetBIOS scope; names in other scopes do not exist.
     pub scope: ScopeId,
+    /// Whether the node type was set at the host, and goes before that of a lease (option 46).
+    pub keeps_node_type: bool,
+    /// The same for the scope (option 47).
+    pub keeps_scope: bool,
+    /// Its LMHOSTS file.
+    pub lmhosts: Option<Arc<Lmhosts>>,
 }
 
 impl NbtConfig {
     /// A version with nothing else set up but, perhaps, its node type.
     pub fn new(profile: NbtProfile, node_type: Option<NodeType>) -> NbtConfig {
-        NbtConfig { profile, node_type, scope: ScopeId::none() }
+        NbtConfig {
+            profile,
+            node_type,
+            scope: ScopeId::none(),
+            keeps_node_type: node_type.is_some(),
+            keeps_scope: false,
+            lmhosts: None,
+        }
     }
 }
 
@@ -57,6 +72,15 @@ pub enum NbtInput<'a> {
         from: SocketAddrV4,
         /// What it says.
         packet: &'a NamePacket<'a>,
+    },
+    /// A broadcast to port 137 about whichever name, for the proxy agent.
+    Overheard {
+        /// Who sent it.
+        from: SocketAddrV4,
+        /// Where.
+        subnet: OwnSubnet,
+        /// The payload.
+        bytes: &'a [u8],
     },
     /// A program looks a name up.
     Resolve {
@@ -103,8 +127,10 @@ pub enum NbtInput<'a> {
         /// What is set up now.
         config: Arc<NbtConfig>,
     },
-    /// `nbtstat -R`: forget cached names.
+    /// Forget cached answers.
     Purge,
+    /// `nbtstat -R`: the same, and load the lines with `#PRE` anew.
+    Reload,
     /// `nbtstat -RR`: release every name and register it again with the configured primary.
     ReleaseRefresh,
 }
@@ -145,6 +171,8 @@ pub enum Answered {
     Wins(Ipv4Addr),
     /// The subnet.
     Broadcast,
+    /// The LMHOSTS file.
+    Lmhosts,
     /// Nobody could be asked: no server was usable and the node does not broadcast, or the client was
     /// not running or full.
     Nobody,

@@ -191,6 +191,11 @@ impl Desk<'_> {
         self.world.way_to(self.h, to)
     }
 
+    /// The mask of a subnet.
+    pub fn netmask_of(&self, subnet: SubnetId) -> Ipv4Addr {
+        self.world.net.subnet(subnet).1.netmask()
+    }
+
     /// The broadcast address of a subnet.
     pub fn broadcast_of(&self, subnet: SubnetId) -> Ipv4Addr {
         self.world.net.subnet(subnet).1.broadcast()

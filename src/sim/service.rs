@@ -11,9 +11,9 @@ use super::host::{Death, Host};
 use crate::base::SimTime;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::{KeyPath, Value};
-use crate::wire::NetbiosName;
 use crate::wire::name_calls::{NameCall, NameReply};
 use crate::wire::name_service::NodeType;
+use crate::wire::{NetbiosName, ScopeId};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -164,6 +164,8 @@ pub enum HostNotice {
         name_servers: Arc<[Ipv4Addr]>,
         /// The node type.
         node_type: Option<NodeType>,
+        /// The NetBIOS scope.
+        scope: ScopeId,
     },
     /// The service or program of this name shall run: one with a database has it here.
     Run(Arc<str>, Option<ServicePlace>),

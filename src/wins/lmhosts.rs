@@ -1,21 +1,8 @@
 //! LMHOSTS files, as WINS imports them (Q163524, Q249866).
 //!
-//! ```text
-//! 10.1.0.5   FILES1                     # a computer: names 00, 03 and 20
-//! 10.1.0.6   DC1        #PRE #DOM:CORP  # a computer that is also a member of CORP<1C>
-//! 10.1.0.7   GATE       #MH             # one address of a multihomed host, one line each
-//! 10.1.0.8   FARM1      #SG:FARM        # a computer that is also a member of the group FARM
-//! 10.1.0.9   "APP            \0x14"     # exactly this name of 16 bytes
-//! 10.1.0.10  CORP#1C                    # exactly this name, as Samba's lmhosts and winstorm write it
-//! 10.1.0.11  "C#DEV"                    # a `#` of the name's own
-//! ```
-//! Names are read as everywhere ([`WrittenName`]). Keywords are written in capitals and may stand right
-//! behind the name; anything else after `#` is a comment (Q150800). A line that cannot be understood is
-//! skipped, whatever is wrong with it, and the others are imported, as WINS does it with names over 15
-//! characters and bad addresses (events 4278 and 4279). `#INCLUDE` is such a line: an import reads one file.
-//!
-//! A file is UTF-16 if its first two bytes say so or are one letter, else UTF-8 if it is that, else in the
-//! code page of the names.
+//! A line that cannot be understood is skipped, whatever is wrong with it, and the others are imported, as WINS
+//! does it with names over 15 characters and bad addresses (events 4278 and 4279). `#INCLUDE` is such a line: an
+//! import reads one file.
 
 mod remarks;
 
@@ -23,14 +10,11 @@ pub use remarks::{LmhostsRemark, lmhosts_remarks};
 
 use super::io::WinsEvent;
 use super::mapping::StaticType;
-use super::record::is_a_host;
-use crate::wire::{CodePage, NameError, NetbiosName, Suffix, WrittenName};
-use std::borrow::Cow;
+use crate::wire::lmhosts::{
+    LmhostsError, LmhostsLine, LmhostsMapping, LmhostsMistake, LmhostsSkip, read_lines,
+};
+use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
-use thiserror::Error;
-
-/// Lines an import reads; more is a mistake, not a host table.
-pub const LMHOSTS_LINES_MAX: usize = 100_000;
 
 /// One mapping of a line. A line with `#DOM:` or `#SG:` gives two, with both three.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -47,75 +31,7 @@ pub struct LmhostsEntry {
     pub address: Ipv4Addr,
 }
 
-/// A line that is not imported while the others are.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum LmhostsSkip {
-    /// A name that is too long, or has a character that the code page lacks.
-    #[error("line {line}: {why}")]
-    Name {
-        /// The line, counted from 1.
-        line: u32,
-        /// What is wrong.
-        why: NameError,
-    },
-    /// The first word is no address.
-    #[error("line {line}: `{word}` is no address")]
-    Address {
-        /// The line, counted from 1.
-        line: u32,
-        /// The word.
-        word: String,
-    },
-    /// Something else.
-    #[error("{0}")]
-    Other(LmhostsError),
-}
-
-/// A mistake and its place.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("line {line}: {mistake}")]
-pub struct LmhostsError {
-    /// The line, counted from 1.
-    pub line: u32,
-    /// What is wrong there, and what to write instead.
-    pub mistake: LmhostsMistake,
-}
-
-/// What can be wrong with a line.
-#[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum LmhostsMistake {
-    /// Nothing after the address.
-    #[error("no name follows the address")]
-    NoName,
-    /// What stands after the address is no name.
-    #[error("{0}")]
-    Name(NameError),
-    /// Something after the name that is neither keyword nor comment.
-    #[error("`{0}` follows the name; write a keyword such as #MH, or a comment after `#`")]
-    Trailing(String),
-    /// `#DOM:` or `#SG:` without a usable name.
-    #[error("`{0}` needs a name of 1 to 15 characters after the colon: {1}")]
-    BadGroup(String, NameError),
-    /// `#MH` together with a group.
-    #[error("#MH cannot stand together with #DOM: or #SG:")]
-    MultihomedGroup,
-    /// `#INCLUDE`.
-    #[error("#INCLUDE is not followed by an import: import that file by itself")]
-    Include,
-    /// Too many lines: nothing of the file is imported.
-    #[error("the file has more than {LMHOSTS_LINES_MAX} lines")]
-    TooLong,
-}
-
 impl LmhostsSkip {
-    /// The line, counted from 1.
-    pub fn line(&self) -> u32 {
-        match self {
-            LmhostsSkip::Name { line, .. } | LmhostsSkip::Address { line, .. } => *line,
-            LmhostsSkip::Other(error) => error.line,
-        }
-    }
-
     /// The entry of the event log.
     pub fn event(&self) -> WinsEvent {
         match self {
@@ -131,84 +47,20 @@ impl LmhostsSkip {
 /// It is too long to be a host table.
 pub fn parse_lmhosts(text: &[u8]) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>), LmhostsError> {
     let (mut entries, mut skips) = (Vec::new(), Vec::new());
-    let text = letters_of(text);
-    // An editor of the time may leave a ^Z at the end.
-    let text = text.strip_suffix('\x1A').unwrap_or(&text);
-    for (index, content) in text.split('\n').enumerate() {
-        let line = index as u32 + 1;
-        if index >= LMHOSTS_LINES_MAX {
-            return Err(LmhostsError { line, mistake: LmhostsMistake::TooLong });
-        }
-        if let Err(mistake) = parse_line(line, content.trim(), &mut entries, &mut skips) {
-            skips.push(LmhostsSkip::Other(LmhostsError { line, mistake }));
+    for (line, read) in read_lines(text)? {
+        match read {
+            Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),
+            Ok(LmhostsLine::Include(_)) => skips
+                .push(LmhostsSkip::Other(LmhostsError { line, mistake: LmhostsMistake::Include })),
+            Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate) => {}
+            Err(skip) => skips.push(skip),
         }
     }
     Ok((entries, skips))
 }
 
-/// The text of a file in whatever its bytes are.
-fn letters_of(bytes: &[u8]) -> Cow<'_, str> {
-    let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        // Half a unit at the end is no letter.
-        let units = bytes.as_chunks().0.iter().map(|&pair| unit(pair));
-        let letter = |unit: Result<char, _>| unit.unwrap_or(char::REPLACEMENT_CHARACTER);
-        Cow::Owned(char::decode_utf16(units).map(letter).collect())
-    };
-    match bytes {
-        [0xFF, 0xFE, rest @ ..] => return wide(rest, u16::from_le_bytes),
-        [0xFE, 0xFF, rest @ ..] => return wide(rest, u16::from_be_bytes),
-        // Without its mark it is known by the first letter, which is one of ASCII in every host table.
-        [1..=0x7F, 0, ..] => return wide(bytes, u16::from_le_bytes),
-        [0, 1..=0x7F, ..] => return wide(bytes, u16::from_be_bytes),
-        _ => {}
-    }
-    let bytes = bytes.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(bytes);
-    match std::str::from_utf8(bytes) {
-        Ok(text) => Cow::Borrowed(text),
-        Err(_) => {
-            let page = CodePage::current();
-            let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
-            Cow::Owned(bytes.iter().map(letter).collect())
-        }
-    }
-}
-
-/// The first word and what follows it, without the space between.
-fn split_word(text: &str) -> (&str, &str) {
-    let end = text.find(char::is_whitespace).unwrap_or(text.len());
-    (&text[..end], text[end..].trim_start())
-}
-
-fn parse_line(
-    line: u32,
-    text: &str,
-    entries: &mut Vec<LmhostsEntry>,
-    skips: &mut Vec<LmhostsSkip>,
-) -> Result<(), LmhostsMistake> {
-    if text.starts_with("#INCLUDE") {
-        return Err(LmhostsMistake::Include);
-    }
-    if text.is_empty() || text.starts_with('#') {
-        return Ok(());
-    }
-    let (word, rest) = split_word(text);
-    let address = word.parse().ok().filter(|address: &Ipv4Addr| is_a_host(*address));
-    let Some(address) = address else {
-        skips.push(LmhostsSkip::Address { line, word: word.to_string() });
-        return Ok(());
-    };
-    let (name, rest) = split_name(rest)?;
-    let words = parse_keywords(rest)?;
-    let written: WrittenName = match name.parse() {
-        Ok(written) => written,
-        Err(why @ (NameError::TooLong(..) | NameError::NotInPage(..))) => {
-            skips.push(LmhostsSkip::Name { line, why });
-            return Ok(());
-        }
-        Err(why) => return Err(LmhostsMistake::Name(why)),
-    };
-    let exact = written.suffix().is_some();
-    let name = written.or(Suffix::SERVER);
+fn add_entries(line: u32, mapping: LmhostsMapping, entries: &mut Vec<LmhostsEntry>) {
+    let LmhostsMapping { name, exact, address, keywords: words } = mapping;
     let kind = match (exact, words.multihomed) {
         (_, true) => StaticType::Multihomed,
         (true, _) if name.suffix() == Suffix::DOMAIN_CONTROLLERS => StaticType::DomainName,
@@ -222,67 +74,6 @@ fn parse_line(
             entries.push(LmhostsEntry { line, name, kind, exact: false, address });
         }
     }
-    Ok(())
-}
-
-/// The name with the suffix that stands right behind it, and what follows.
-fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
-    let quoted = match text.strip_prefix('"').map(|inside| inside.find('"')) {
-        None => 0,
-        Some(Some(end)) => end + 2,
-        Some(None) => {
-            return Err(LmhostsMistake::Name(NameError::OpenQuote(text.to_string())));
-        }
-    };
-    let word = split_word(&text[quoted..]).0;
-    let hash = word.find('#').unwrap_or(word.len());
-    // Two hexadecimal digits after the `#` are the name's; a keyword or a comment is not.
-    let mut after = word[hash..].chars().skip(1);
-    let digits = after.by_ref().take(2).filter(char::is_ascii_hexdigit).count();
-    let is_suffix = digits == 2 && matches!(after.next(), None | Some('#'));
-    let end = quoted + hash + if is_suffix { 3 } else { 0 };
-    if end == 0 {
-        return Err(LmhostsMistake::NoName);
-    }
-    Ok((&text[..end], text[end..].trim_start()))
-}
-
-#[derive(Default)]
-struct Keywords {
-    multihomed: bool,
-    domain: Option<NetbiosName>,
-    group: Option<NetbiosName>,
-}
-
-/// The keywords after a name, with or without space between them. The first word after `#` that is none
-/// begins a comment.
-fn parse_keywords(mut text: &str) -> Result<Keywords, LmhostsMistake> {
-    let mut found = Keywords::default();
-    while !text.is_empty() {
-        let Some(after) = text.strip_prefix('#') else {
-            return Err(LmhostsMistake::Trailing(split_word(text).0.to_string()));
-        };
-        let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
-        let (word, rest) = (&text[..=end], after[end..].trim_start());
-        let group = |name: &str, suffix| {
-            let bad = |why| LmhostsMistake::BadGroup(word.to_string(), why);
-            NetbiosName::new(name, suffix).map(Some).map_err(bad)
-        };
-        if word == "#MH" {
-            found.multihomed = true;
-        } else if let Some(domain) = word.strip_prefix("#DOM:") {
-            found.domain = group(domain, Suffix::DOMAIN_CONTROLLERS)?;
-        } else if let Some(name) = word.strip_prefix("#SG:") {
-            found.group = group(name, Suffix::SERVER)?;
-        } else if word != "#PRE" && word != "#NOFNR" {
-            break;
-        }
-        text = rest;
-    }
-    if found.multihomed && (found.domain.is_some() || found.group.is_some()) {
-        return Err(LmhostsMistake::MultihomedGroup);
-    }
-    Ok(found)
 }
 
 #[cfg(test)]

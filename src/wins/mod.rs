@@ -43,16 +43,14 @@ pub mod world;
 
 pub use self::burst::{Admission, BurstGate};
 pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge};
+pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsMistake, LmhostsSkip};
 pub use counters::{ByKind, ByOutcome, Counters, LastTimes};
 pub use events::WinsEvent;
 pub use io::{
     About, BackupReason, Observation, OperatorAction, PutRecord, RequestKind, StoreOp, StreamId,
     WinsInput, WinsOutput,
 };
-pub use lmhosts::{
-    LMHOSTS_LINES_MAX, LmhostsEntry, LmhostsError, LmhostsMistake, LmhostsRemark, LmhostsSkip,
-    lmhosts_remarks, parse_lmhosts,
-};
+pub use lmhosts::{LmhostsEntry, LmhostsRemark, lmhosts_remarks, parse_lmhosts};
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::NameTable;

@@ -16,7 +16,7 @@ use self::sorted::SortedIndex;
 use super::record::{NameRecord, Owner, VersionId};
 use crate::base::WallTime;
 use crate::wire::{NetbiosName, ScopeId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// Slots that are allocated together: the table grows by 80 KB at a time and never moves a million records.
@@ -32,6 +32,8 @@ pub struct NameTable {
     /// Records that can expire; static ones are absent.
     by_stamp: SortedIndex<StampKey>,
     maxima: BTreeMap<Owner, VersionId>,
+    /// The records that have a scope: few or none.
+    scoped: BTreeSet<(NetbiosName, ScopeId)>,
 }
 
 /// Owner, version and slot in 16 bytes; they sort in this order.
@@ -99,6 +101,13 @@ impl NameTable {
         self.by_name.find(hash, |slot| self.is_named(slot, name, scope)).map(|s| self.record(s))
     }
 
+    /// The records of this name that have a scope.
+    pub fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = &NameRecord> {
+        let keys =
+            self.scoped.range((name, ScopeId::none())..).take_while(move |key| key.0 == name);
+        keys.filter_map(|(name, scope)| self.get(name, scope))
+    }
+
     /// Stores the record under its name and returns the one it replaced. Raises its owner's maximum.
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
         let maximum = self.maxima.entry(record.owner).or_default();
@@ -108,6 +117,9 @@ impl NameTable {
         let slot = found.unwrap_or_else(|| {
             let slot = self.free.pop().unwrap_or_else(|| self.new_slot());
             self.by_name.insert(hash, slot);
+            if !record.scope.is_none() {
+                self.scoped.insert((record.name, record.scope.clone()));
+            }
             slot
         });
         let place = &mut self.slots[slot as usize / SLOTS][slot as usize % SLOTS];
@@ -126,6 +138,7 @@ impl NameTable {
         let old = old.expect("an indexed slot is filled");
         self.reindex(Some(keys(slot, &old)), None);
         self.free.push(slot);
+        self.scoped.remove(&(*name, scope.clone()));
         Some(old)
     }
 

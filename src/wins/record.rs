@@ -4,6 +4,7 @@
 
 use super::members::Members;
 use crate::base::WallTime;
+pub use crate::wire::is_a_host;
 use crate::wire::name_service::NodeType;
 use crate::wire::{NetbiosName, ScopeId};
 use std::fmt;
@@ -59,11 +60,6 @@ pub struct Member {
     pub owner: Owner,
     /// When the entry lapses unless renewed; [`WallTime::NEVER`] for static ones.
     pub stamp: WallTime,
-}
-
-/// Whether an address can be that of one host.
-pub fn is_a_host(address: Ipv4Addr) -> bool {
-    !address.is_unspecified() && !address.is_broadcast() && !address.is_multicast()
 }
 
 /// A name with everything known about it.

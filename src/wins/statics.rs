@@ -5,13 +5,14 @@
 //! given.
 
 use super::io::{About, Observation, WinsOutput};
-use super::lmhosts::{LmhostsEntry, LmhostsSkip, parse_lmhosts};
+use super::lmhosts::{LmhostsEntry, parse_lmhosts};
 use super::mapping::{StaticError, StaticMapping, StaticType};
 use super::members::Members;
 use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
 use super::registration::{GROUP_ADDRESS, drop_lapsed, list_full};
 use super::server::WinsServer;
 use crate::base::{Now, Outbox, WallTime};
+use crate::wire::lmhosts::LmhostsSkip;
 use crate::wire::name_service::NodeType;
 use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::collections::BTreeMap;

@@ -482,7 +482,6 @@ fn what_would_serve_nobody_or_twice_is_told() {
         (CLUSTERED, "clustered = true", "", "the cluster of `node-1` has a DHCP resource"),
         (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),
         (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is in no cluster"),
-        (SITES, "lease = \"1h\"", "netbios_scope = \"X\"", "simulated hosts have no scope"),
         (SITES, "[\"dhcp\"]", "[\"10.1.0.9\"]", "nobody has the address 10.1.0.9"),
         (SITES, range, &format!("{range}, exclude = [\"10.1.0.50..10.1.0.149\"]"), "is excluded"),
         (SITES, range, &format!("{range}, wins = []"), "an empty option"),

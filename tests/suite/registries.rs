@@ -187,7 +187,7 @@ fn what_a_file_sets_counts_at_a_client() {
     let text = format!(
         "Windows Registry Editor Version 5.00\n\n[{key}\\Parameters]\n\
          \"NameSrvQueryTimeout\"=dword:000003e8\n\"BcastNameQueryCount\"=dword:5\n\
-         \"EnableProxy\"=dword:1\n\"DhcpNodeType\"=dword:2\n\
+         \"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n\
          [{key}\\Adapters\\El90x1]\n\"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
     );
     let more = "[host.desk]\non = 'office'\nregistry = 'desk.reg'\n";
@@ -199,7 +199,7 @@ fn what_a_file_sets_counts_at_a_client() {
     assert_eq!(nbt.profile.broadcast_tries, 5);
     assert_eq!(nbt.node_type, winstorm::wire::name_service::NodeType::P);
     assert_eq!(nbt.server_addresses, ["10.0.0.2".parse::<std::net::Ipv4Addr>().unwrap()]);
-    let note = "desk.reg:6: `EnableProxy` is not modelled: it is kept, and nothing follows it";
+    let note = "desk.reg:6: `EnableDns` is not modelled: it is kept, and nothing follows it";
     assert_eq!(notes(&plan), [note]);
 }
 

@@ -108,6 +108,7 @@ impl Automatic {
                     desk.notify(HostNotice::Network {
                         name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
+                        scope: options.scope.clone(),
                     });
                     if desk.set_address(Some(lease.address)) {
                         desk.tell_news(ClientNews::Has(lease.address, lease.server, *how));

@@ -320,9 +320,7 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
         }
     }
     if let Some(node) = table.get("netbios_scope") {
-        let remark =
-            Mistake::new(node.span, "option 47 is sent, but simulated hosts have no scope");
-        build.out.remark(remark.hint("it shows in captures, and changes no look-up"));
+        build.netbios_scope(node, false);
     }
     options
 }

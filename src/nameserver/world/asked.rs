@@ -9,7 +9,7 @@ use crate::registry::services::wins::WinsSettings;
 use crate::sim::kernel::Kernel;
 use crate::sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, World};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
-use crate::wire::Suffix;
+use crate::wire::{ScopeId, Suffix};
 
 /// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
 pub fn install_names(
@@ -48,6 +48,11 @@ impl Host {
     /// Its NetBT client, while it runs.
     pub fn nbt(&self) -> Option<&NbtClient> {
         self.service::<Names>()?.netbt()
+    }
+
+    /// The scope of its names now.
+    pub fn netbios_scope(&self) -> ScopeId {
+        self.nbt().map(|nbt| nbt.config().scope.clone()).unwrap_or_default()
     }
 
     /// Whether it is the primary controller of its domain, or was when it last ran.

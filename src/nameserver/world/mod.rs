@@ -18,12 +18,13 @@ use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall};
 use crate::base::{SimTime, earliest};
 use crate::nbt::world::NbtNews;
-use crate::nbt::{NbtClient, NbtConfig, NbtInput};
+use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
 use crate::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::services::wins::SERVICE as WINS;
 use crate::sim::cpu::{CpuWork, NAME_CHANGES};
 use crate::sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
 use crate::wins::{WinsInput, WinsServer};
+use crate::wire::ScopeId;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use crate::wire::name_service::{NodeType, PORT};
 use acting::Acting;
@@ -37,14 +38,14 @@ pub struct Names {
     install: Option<Box<NbtInstall>>,
     /// What the registry said of NetBT when the host was set up.
     keys: Option<Box<NetBtKeys>>,
-    /// What the network says of its name servers and node type, for a host that is told nothing else.
-    learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>)>>,
+    /// What the network says of its name servers, node type and scope, for a host that is told nothing else.
+    learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
     own: NameHost,
     further: Vec<Further>,
     wins: Option<Box<WinsPart>>,
 }
 
-/// Configurations that differ from those installed in their node type, shared by all hosts that have them.
+/// Configurations that differ from those installed in what a lease says, shared by all who have them.
 #[derive(Default)]
 struct Learnt(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
 
@@ -170,26 +171,31 @@ impl Names {
     }
 
     /// How names are resolved: as was set, or else as the network says.
-    fn config(
-        &self,
-        set: Arc<NbtConfig>,
-        plain: &NbtConfig,
-        desk: &mut Desk<'_>,
-    ) -> Arc<NbtConfig> {
-        let Some(learnt) = self.learnt.as_ref().filter(|_| plain.node_type.is_none()) else {
+    fn config(&self, set: Arc<NbtConfig>, desk: &mut Desk<'_>) -> Arc<NbtConfig> {
+        let Some((_, node_type, scope)) = self.learnt.as_deref() else { return set };
+        let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
+        let scope = if set.keeps_scope { &set.scope } else { scope };
+        if (node_type, scope) == (set.node_type, &set.scope) {
             return set;
-        };
-        let node_type = learnt.1;
+        }
         let known = &mut desk.shared::<Learnt>().0;
         let fits = |(of, made): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
-            Arc::ptr_eq(of, &set) && made.node_type == node_type
+            Arc::ptr_eq(of, &set) && made.node_type == node_type && made.scope == *scope
         };
         if let Some((_, made)) = known.iter().find(fits) {
             return made.clone();
         }
-        let made = Arc::new(NbtConfig { node_type, ..NbtConfig::clone(&set) });
+        let made =
+            Arc::new(NbtConfig { node_type, scope: scope.clone(), ..NbtConfig::clone(&set) });
         known.push((set, made.clone()));
         made
+    }
+
+    /// A proxy agent hears all broadcasts of a subnet, or does not any more.
+    fn overhear(&self, on: SubnetId, wants: bool, desk: &mut Desk<'_>) {
+        if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
+            desk.overhear(on, PORT, wants);
+        }
     }
 
     /// The place of a further address.
@@ -248,6 +254,17 @@ impl Service for Names {
             work = host.arrives(from, bytes, waiting as u32, now, fx);
         });
         work
+    }
+
+    fn overheard(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+        let Some((_, on, address)) = desk.heard_at(heard) else { return };
+        let mask = desk.netmask_of(on);
+        let subnet = OwnSubnet { network: address & mask, mask };
+        self.tell_netbt(
+            At::Own,
+            NbtInput::Overheard { from: heard.from, subnet, bytes: heard.bytes },
+            desk,
+        );
     }
 
     fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
@@ -311,10 +328,12 @@ impl Service for Names {
                 (Some(keys), Some(registry)) => keys.started(&NetBtKeys::read(registry), install),
                 _ => (install.config.clone(), install.servers.clone()),
             };
-            let (config, servers) =
-                (self.config(config, &install.plain.0, desk), self.servers(&servers));
+            let (config, servers) = (self.config(config, desk), self.servers(&servers));
             let netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
             self.own = NameHost::new(Some(netbt));
+            for (_, on, _) in Vec::from_iter(desk.adapters()) {
+                self.overhear(on, true, desk);
+            }
         }
         self.start_wins_in_time(desk);
         self.tell_netbt(At::Own, NbtInput::Boot, desk);
@@ -332,6 +351,7 @@ impl Service for Names {
     fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
         for (_, on, _) in Vec::from_iter(desk.adapters()) {
             listen(&self.own, on, false, desk);
+            self.overhear(on, false, desk);
         }
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead machine does not.
@@ -361,6 +381,7 @@ impl Service for Names {
         let runs_wins = self.wins().is_some();
         for (on, listens) in [(from, false), (desk.adapter().1, true)] {
             listen(&self.own, on, listens, desk);
+            self.overhear(on, listens, desk);
             ports::listen_for_servers(desk, on, listens && runs_wins);
         }
         if matches!(desk.life(), Life::On | Life::ShuttingDown) {
@@ -395,13 +416,12 @@ impl Service for Names {
                 self.tell_netbt(At::Further(place), input, desk);
             }
             HostNotice::NameCall(call) => self.tell_netbt(At::Own, NbtInput::Call(call), desk),
-            HostNotice::Network { ref name_servers, node_type } => {
-                self.learnt = Some(Box::new((name_servers.clone(), node_type)));
+            HostNotice::Network { ref name_servers, node_type, ref scope } => {
+                self.learnt = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
                 let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };
                 let (servers, from) = (self.servers(&install.servers), netbt.current_server());
-                let (plain, config) = (&install.plain.0, netbt.config());
-                if plain.node_type.is_none() && node_type != config.node_type {
-                    let config = self.config(config.clone(), plain, desk);
+                let config = self.config(netbt.config().clone(), desk);
+                if !Arc::ptr_eq(&config, netbt.config()) {
                     self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
                 }
                 self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);

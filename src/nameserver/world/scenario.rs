@@ -4,10 +4,10 @@
 use super::{install_names, open_ports};
 use crate::measure::definition::Needs;
 use crate::nameserver::NbtInstall;
+use crate::nbt::Identity;
 use crate::nbt::world::explain::{client_lines, domains, more_names};
 use crate::nbt::world::plan::NbtPlan;
 use crate::nbt::world::words::{CLIENT, DOMAIN};
-use crate::nbt::{Identity, NbtConfig, NbtProfile};
 use crate::registry::services::{netbt, wins};
 use crate::scenario::document::{Span, Table, text_node};
 use crate::scenario::grammar::Kind::*;
@@ -19,8 +19,7 @@ use crate::scenario::{
 use crate::wins::world::explain::server_lines;
 use crate::wins::world::plan::wins_install;
 use crate::wins::world::words::SERVER;
-use crate::wire::{NameError, ScopeId};
-use std::net::Ipv4Addr;
+use crate::wire::NameError;
 use std::sync::Arc;
 
 /// What the two bring together.
@@ -60,6 +59,9 @@ pub(crate) static NAMES: Protocol = Protocol {
         (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
         (&["ping", "resolve", "nslookup", "nbtstat", "query", "queries"], &["lookup", "lookups"]),
         (&["login", "logon"], &["log_on"]),
+        (&["logout", "logoff"], &["log_off"]),
+        (&["scope_id", "scopeid", "netbios_scope"], &["scope"]),
+        (&["wins_proxy", "enable_proxy", "proxy_agent"], &["proxy"]),
         (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
         (&["success", "success_rate", "availability"], &["lookup_success"]),
         (&["response_time", "lookup_latency"], &["lookup_time"]),
@@ -253,12 +255,8 @@ impl Setup for NameSetup {
 
 /// The clients of a group, which have one copy of all but who they are.
 fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
-    let shared = |profile: &NbtProfile, node_type, servers: &[Ipv4Addr]| {
-        let config = NbtConfig { profile: profile.clone(), node_type, scope: ScopeId::none() };
-        (Arc::new(config), Arc::<[_]>::from(servers))
-    };
-    let plain = shared(&nbt.plain.profile, nbt.plain.node_type, &nbt.plain.servers);
-    let set_up = shared(&nbt.profile, Some(nbt.node_type), &nbt.server_addresses);
+    let plain = (Arc::new(nbt.plain_config()), Arc::<[_]>::from(&nbt.plain.servers[..]));
+    let set_up = (Arc::new(nbt.config()), Arc::<[_]>::from(&nbt.server_addresses[..]));
     move |identity| {
         let (config, servers) = set_up.clone();
         NbtInstall { config, identity, servers, plain: plain.clone() }

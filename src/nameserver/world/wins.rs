@@ -184,7 +184,7 @@ impl Names {
         touched.dedup();
         if let Some(wins) = self.wins() {
             for &name in &touched {
-                let looks = RecordLook::of(wins.core().names.get(&name, &Default::default()));
+                let looks = RecordLook::of_name(&wins.core().names, name);
                 desk.tell_news(WinsNews::Record(name, looks));
             }
         }

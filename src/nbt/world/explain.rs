@@ -1,6 +1,6 @@
 //! Domains, NetBT clients and their names in words.
 
-use super::plan::{DomainRef, MoreNames, NbtPlan};
+use super::plan::{DomainRef, NbtPlan};
 use super::promised::LookupTarget;
 use crate::nbt::{NameUse, Role};
 use crate::scenario::amounts::plural;
@@ -45,7 +45,7 @@ pub(crate) fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec
 
 fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
-    if nbt.plain.node_type.is_none() && words.plan.hosts[host.index()].address.is_unspecified() {
+    if !nbt.config().keeps_node_type && words.plan.hosts[host.index()].address.is_unspecified() {
         text.push_str(" unless its lease says otherwise");
     }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
@@ -55,7 +55,8 @@ fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
         text.push_str(&format!(", asks {}", servers.join(", then ")));
     }
     let role = match nbt.role {
-        Role::Minimal | Role::Workstation => "workstation",
+        Role::Minimal => "workstation that shares nothing",
+        Role::Workstation => "workstation",
         Role::Server => "server",
         Role::BackupController => "backup controller",
         Role::PrimaryController => "primary controller",
@@ -63,6 +64,16 @@ fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     text.push_str(&format!(", {role}"));
     if let Some(domain) = nbt.domain {
         text.push_str(&format!(" in {}", words.plan.domains()[domain.index()].name));
+    }
+    if let Some(scope) = nbt.scope.as_ref().filter(|scope| !scope.is_none()) {
+        text.push_str(&format!(", scope {}", scope.text()));
+    }
+    if let Some(lines) = nbt.lmhosts.as_ref().map(|file| file.mappings()) {
+        let preloaded = lines.iter().filter(|line| line.keywords.preload).count();
+        text.push_str(&format!(
+            ", LMHOSTS with {} ({preloaded} #PRE)",
+            plural(lines.len(), "name")
+        ));
     }
     if nbt.local_master {
         text.push_str(", master browser of its subnet");
@@ -72,7 +83,7 @@ fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
 
 /// The names of the first host of an entry beside the usual ones.
 pub(crate) fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
-    let more: &MoreNames = words.plan.parts.of().get(host.index())?;
+    let more = words.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
     for (name, kind) in &more.extra {
         names.push(format!("{}{name}", if *kind == NameUse::Group { "group " } else { "" }));

@@ -4,7 +4,7 @@
 use crate::net::SubnetId;
 use crate::scenario::HostRef;
 use crate::sim::World;
-use crate::wire::{NetbiosName, Suffix};
+use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::collections::BTreeMap;
 
 /// Live hosts that hold a unique name as registered.
@@ -69,21 +69,22 @@ impl NameHolders {
         self.several.keys().any(|name| self.is_contested(name, world))
     }
 
-    /// Whether a unique name has two live holders. Each subnet has its own holder of a 1D name: two clash
-    /// where they hear each other.
+    /// Whether a unique name has two live holders in one scope. Each subnet has its own holder of a 1D name:
+    /// two clash where they hear each other.
     pub fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
-        let holders = self.of(name);
-        if name.suffix() != Suffix::LOCAL_MASTER {
-            return holders.len() > 1;
+        let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
+        for holder in self.several.get(name).into_iter().flatten() {
+            let host = world.host(holder.id());
+            if name.suffix() != Suffix::LOCAL_MASTER {
+                places.push((host.netbios_scope(), None));
+                continue;
+            }
+            for (adapter, (_, on, _)) in (0..=u8::MAX).zip(world.adapters(holder.id())) {
+                if host.nbt().is_some_and(|nbt| nbt.holds_on(name, Some(adapter))) {
+                    places.push((host.netbios_scope(), Some(on)));
+                }
+            }
         }
-        let stands_on = |host: &HostRef| {
-            let nbt = world.host(host.id()).nbt();
-            let adapters = (0..).zip(world.adapters(host.id()));
-            let holding = adapters
-                .filter(move |&(place, _)| nbt.is_some_and(|nbt| nbt.holds_on(name, Some(place))));
-            holding.map(|(_, (_, on, _))| on)
-        };
-        let mut places: Vec<SubnetId> = holders.iter().flat_map(stands_on).collect();
         let all = places.len();
         places.sort_unstable();
         places.dedup();

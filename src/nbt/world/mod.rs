@@ -4,6 +4,7 @@ mod conditions;
 mod controllers;
 pub(crate) mod explain;
 mod holders;
+mod lmhosts;
 mod lookups;
 pub mod measures;
 mod news;

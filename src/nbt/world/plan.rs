@@ -1,11 +1,12 @@
 //! NetBT in a plan: domains, how the clients of an entry are set up, and the names of each host.
 
 use crate::base::index_type;
-use crate::nbt::{Identity, NameUse, NbtProfile, Role};
+use crate::nbt::{Identity, Lmhosts, NameUse, NamedService, NbtConfig, NbtProfile, Role};
 use crate::scenario::{Changed, HostRef, WorldPlan};
 use crate::wire::name_service::NodeType;
-use crate::wire::{NameError, NetbiosName};
+use crate::wire::{NameError, NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 index_type!(
     /// An index into [`WorldPlan::domains`].
@@ -39,12 +40,49 @@ pub struct NbtPlan {
     pub role: Role,
     /// Whether it is the master browser of its subnet (domain 1D and MSBROWSE).
     pub local_master: bool,
+    /// Whether its registry says the node type, so that no lease does.
+    pub registry_sets_type: bool,
+    /// Its scope, if a key or its registry says one or that it has none.
+    pub scope: Option<ScopeId>,
+    /// Its LMHOSTS file.
+    pub lmhosts: Option<Arc<Lmhosts>>,
+    /// Services with names of their own.
+    pub services: Vec<NamedService>,
     /// Its timers, tries and switches: those of the version, with what the file changes.
     pub profile: NbtProfile,
     /// Which of them the file changes, in the order of the file.
     pub changed: Vec<Changed>,
     /// What it would be if its host's registry said nothing.
     pub plain: PlainNbt,
+}
+
+impl NbtPlan {
+    /// The client as it would be if its host's registry said nothing.
+    pub fn plain_config(&self) -> NbtConfig {
+        let PlainNbt { profile, node_type, servers, scope } = self.plain.clone();
+        NbtConfig {
+            keeps_node_type: node_type.is_some()
+                || profile.typed_servers_make_h && !servers.is_empty(),
+            keeps_scope: scope.is_some(),
+            scope: scope.unwrap_or_default(),
+            lmhosts: self.lmhosts.clone(),
+            profile,
+            node_type,
+        }
+    }
+
+    /// The client as it is installed.
+    pub fn config(&self) -> NbtConfig {
+        let plain = self.plain_config();
+        NbtConfig {
+            profile: self.profile.clone(),
+            node_type: Some(self.node_type),
+            keeps_node_type: plain.keeps_node_type || self.registry_sets_type,
+            keeps_scope: self.scope.is_some(),
+            scope: self.scope.clone().unwrap_or_default(),
+            ..plain
+        }
+    }
 }
 
 /// What the scenario's own keys make of a client.
@@ -56,6 +94,8 @@ pub struct PlainNbt {
     pub node_type: Option<NodeType>,
     /// Addresses of its WINS servers.
     pub servers: Vec<Ipv4Addr>,
+    /// The scope, if a key says it.
+    pub scope: Option<ScopeId>,
 }
 
 /// The names of a host beside the usual ones.
@@ -104,11 +144,16 @@ impl WorldPlan {
         let domain = domain.map_or("WORKGROUP", |d| &self.domains()[d.index()].netbios);
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
         let more: MoreNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
+        let plain = Identity::new(&self.hosts[host.index()].computer, domain, role)?;
+        let services = nbt.iter().flat_map(|nbt| &nbt.services);
         Ok(Identity {
             user: more.user,
             local_master: nbt.is_some_and(|nbt| nbt.local_master),
-            extra: more.extra,
-            ..Identity::new(&self.hosts[host.index()].computer, domain, role)?
+            extra: services
+                .flat_map(|service| service.names(plain.computer))
+                .chain(more.extra)
+                .collect(),
+            ..plain
         })
     }
 }

@@ -127,6 +127,11 @@ impl Plan {
                 tell(own.name, own.kind == NameUse::Group, Ok(host));
             }
         }
+        for file in self.by_group().filter_map(|(host, _)| self.nbt_of(host)?.lmhosts.as_ref()) {
+            for line in file.mappings().iter().filter(|line| !line.name.suffix().is_of_domain()) {
+                tell(line.name, false, Err((line.address, SimTime::ZERO)));
+            }
+        }
         for server in self.wins_servers() {
             let Some(wins) = self.wins_of(server) else { continue };
             let mappings = wins.statics.iter().flat_map(|one| self.names_given(server, one));

@@ -1,20 +1,20 @@
 //! How a scenario's domains and NetBT clients are read: names, servers, and what registries say of them.
 
 use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, PlainNbt};
-use super::words::PARAMETERS;
+use super::words::{PARAMETERS, in_scope};
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
-use crate::nbt::{NameUse, NbtProfile, Role};
+use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
 use crate::registry::Value;
 use crate::registry::services::netbt;
 use crate::registry::services::netbt::{NetBtParameters, NetBtSettings};
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Item, Span, Table};
-use crate::scenario::parameters::set_parameters;
+use crate::scenario::parameters::{Setting, set_parameters};
 use crate::scenario::{
     Build, Changed, HostProfile, HostRef, STAYS, SaidIn, Values, in_capitals, known_key, values,
 };
 use crate::wire::name_service::NodeType;
-use crate::wire::{Suffix, WrittenName};
+use crate::wire::{ScopeId, Suffix, WrittenName};
 use std::net::Ipv4Addr;
 
 impl Build<'_> {
@@ -73,7 +73,8 @@ impl Build<'_> {
             nbt.server_addresses.push(address);
             nbt.server_hosts.push(server);
         }
-        let limit = usize::from(nbt.profile.servers_max);
+        let limit =
+            table.count("servers_max").unwrap_or(0).max(nbt.profile.servers_max.into()) as usize;
         if nbt.server_addresses.len() > limit
             && let Some(node) = table.get("servers")
         {
@@ -108,6 +109,12 @@ impl Build<'_> {
         nbt.local_master = table.is_on("local_master");
         set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
         nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
+        nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
+        nbt.lmhosts = table.get("lmhosts").and_then(|node| self.client_lmhosts(node));
+        nbt.plain.scope = table
+            .get("scope")
+            .and_then(|node| self.netbios_scope(node, nbt.profile.capitalizes_scope));
+        nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
         self.plan.set_part_of_group(host, nbt);
     }
 
@@ -125,7 +132,8 @@ impl Build<'_> {
         let reading = NetBtSettings::read(registry);
         self.unusable(SaidIn::Host(host), &reading.mistakes);
         self.unread(&said, &netbt::READS);
-        let NetBtSettings { parameters, servers } = reading.is;
+        let NetBtSettings { parameters, servers, scope } = reading.is;
+        (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
         for name in NetBtParameters::NAMES {
             let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
                 continue;
@@ -168,6 +176,21 @@ impl Build<'_> {
         }
     }
 
+    /// The NetBIOS scope that a value says.
+    pub(crate) fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
+        let text =
+            if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };
+        netbt::scope_of(&text).map_err(|why| self.mistake(node.span, why.to_string())).ok()
+    }
+
+    /// The scope of the name that a table is about, and the words that follow the name for it.
+    pub(crate) fn scope_of_name(&mut self, table: &Table) -> (ScopeId, String) {
+        let scope =
+            table.get("scope").and_then(|node| self.netbios_scope(node, false)).unwrap_or_default();
+        let words = in_scope(&scope);
+        (scope, words)
+    }
+
     /// Complains of a host without a NetBT client.
     pub(crate) fn needs_netbt(&mut self, host: HostRef, span: Span) {
         if self.plan.nbt_of(host).is_none() {
@@ -203,7 +226,16 @@ fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
         domain: None,
         role: Role::Workstation,
         local_master: false,
-        plain: PlainNbt { profile: profile.clone(), node_type: None, servers: Vec::new() },
+        registry_sets_type: false,
+        scope: None,
+        lmhosts: None,
+        services: Vec::new(),
+        plain: PlainNbt {
+            profile: profile.clone(),
+            node_type: None,
+            servers: Vec::new(),
+            scope: None,
+        },
         profile,
         changed: Vec::new(),
     }

@@ -9,10 +9,24 @@ use crate::scenario::document::Table;
 use crate::scenario::{Build, Edits, HostRef};
 use crate::wire::name_service::NodeType;
 
+/// What a client does with its LMHOSTS file.
+const OF_LMHOSTS: &[&str] = &[
+    "uses_lmhosts",
+    "lmhosts_timeout",
+    "preloads_max",
+    "domain_lines_max",
+    "reads_all_alternates",
+    "joins_multihomed_lines",
+    "preloads_before_network",
+];
+/// What one with several adapters does.
+const OF_ADAPTERS: &[&str] =
+    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
 /// What a client does with its servers, and with broadcasts.
-const OF_SERVERS: [&str; 4] = ["server_timeout", "server_tries", "servers_max", "wins_down"];
-const OF_BROADCASTS: [&str; 4] =
-    ["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
+const OF_SERVERS: &[&str] =
+    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
+const OF_BROADCASTS: &[&str] =
+    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
 
 impl Build<'_> {
     /// Remarks on the finished plan.
@@ -29,6 +43,7 @@ impl Build<'_> {
         }
         for (host, table) in self.unchanging_hosts() {
             self.idle_at_client(host, table.inner("nbt"));
+            self.idle_switches(host, table.inner("nbt"));
         }
         self.rival_masters();
     }
@@ -73,6 +88,12 @@ impl Build<'_> {
         let edits = self.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host));
         let (keys, why) = match nbt.node_type {
             _ if edits => return,
+            // A lease may bring servers.
+            _ if nbt.plain.node_type.is_none()
+                && self.plan.hosts[host.index()].address.is_unspecified() =>
+            {
+                return;
+            }
             _ if nbt.server_addresses.is_empty() => (OF_SERVERS, "it has no WINS server"),
             NodeType::B => (OF_SERVERS, "a B-node asks no server"),
             NodeType::P => (OF_BROADCASTS, "a P-node never broadcasts"),
@@ -81,7 +102,26 @@ impl Build<'_> {
         if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
             self.no_effect(table, "servers", why);
         }
-        keys.into_iter().for_each(|key| self.no_effect(table, key, why));
+        keys.iter().for_each(|key| self.no_effect(table, key, why));
+    }
+
+    /// Switches of something that a client does not have.
+    fn idle_switches(&mut self, host: HostRef, table: &Table) {
+        let Some(nbt) = self.plan.nbt_of(host) else { return };
+        let needs: [(bool, &[&str], &str); 5] = [
+            (nbt.lmhosts.is_some(), OF_LMHOSTS, "it has no `lmhosts`"),
+            (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
+            (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
+            (nbt.plain.scope.is_some(), &["capitalizes_scope"], "it has no `scope`"),
+            (
+                self.plan.hosts[host.index()].adapters().count() > 1,
+                OF_ADAPTERS,
+                "it has one adapter",
+            ),
+        ];
+        for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
+            keys.iter().for_each(|key| self.no_effect(table, key, why));
+        }
     }
 
     /// Two holders of a domain's 1D name on one subnet: an election would have left one (Q102878).

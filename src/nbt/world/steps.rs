@@ -3,15 +3,16 @@
 use super::controllers::{DEMOTE, PROMOTE};
 use super::lookups::LOOKUP;
 use super::promised::{Given, GivenUp};
+use super::words::NAME_SCOPE;
 use crate::nbt::{NameUse, NbtInput};
-use crate::scenario::document::Table;
+use crate::scenario::document::{Item, Table};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{Build, HostRef, Plan, Step, Word, away, table_word, word};
 use crate::sim::World;
 use crate::wire::name_service::compose::{self, Claim};
 use crate::wire::name_service::{NbFlags, NodeType, PORT};
-use crate::wire::{NetbiosName, ScopeId, Suffix};
+use crate::wire::{NetbiosName, Suffix};
 
 /// A header that promises a question, and nothing behind it.
 const NO_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
@@ -85,10 +86,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
         "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that is missing there.",
         |build, entry| {
-            let hosts = build.host_set(&entry.node);
-            for &host in &hosts {
-                build.needs_netbt(host, entry.node.span);
-            }
+            let hosts = clients(build, &entry.node);
             let who = build.words().hosts(&hosts);
             let says = format!("{who} release and register all their names");
             Some(Step::at_each(&hosts, says, mute, |host, stage| {
@@ -107,6 +105,32 @@ pub static STEPS: &[Word<Step>] = &[
                 stage.world.ask(host.id(), NbtInput::LogOn { user }, stage.sched);
             });
             Some(step.tells(Given(user, false, Ok(host))))
+        },
+    ),
+    word(
+        key("log_off", Hosts, "Whoever is logged on there logs off."),
+        "The user goes home, and the name that messages went to is free for another machine.",
+        |build, entry| {
+            let hosts = clients(build, &entry.node);
+            let says = format!("users log off at {}", build.words().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, mute, |host, stage| {
+                stage.world.ask(host.id(), NbtInput::LogOff, stage.sched);
+            }))
+        },
+    ),
+    word(
+        key(
+            "reload_cache",
+            Hosts,
+            "nbtstat -R: the name cache is emptied, and #PRE lines are loaded.",
+        ),
+        "A machine remembers an old address, or started while the server with its LMHOSTS file was away.",
+        |build, entry| {
+            let hosts = clients(build, &entry.node);
+            let says = format!("the name cache is loaded anew at {}", build.words().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, mute, |host, stage| {
+                stage.world.ask(host.id(), NbtInput::Reload, stage.sched);
+            }))
         },
     ),
     LOOKUP,
@@ -134,6 +158,7 @@ static CLAIM: Spec = spec(
         must("host", Ref("host"), "Who sends it."),
         must("server", HostOrAddress, "Whom to."),
         must("name", Name, "The name."),
+        NAME_SCOPE,
         key("kind", Word(&["unique", "group", "multihomed"]), "Default unique."),
         key("address", HostOrAddress, "The address claimed. Default: the sender's."),
         key("release", Switch, "Whether the name is given up instead. Default false."),
@@ -150,6 +175,13 @@ fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     let host = build.host(node)?;
     build.needs_netbt(host, node.span);
     Some(host)
+}
+
+/// The hosts of a step, which must all have one.
+fn clients(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
+    let hosts = build.host_set(node);
+    hosts.iter().for_each(|&host| build.needs_netbt(host, node.span));
+    hosts
 }
 
 /// Why a host says nothing.
@@ -180,15 +212,16 @@ fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let name: NetbiosName = table.text("name")?.parse().ok()?;
     let kind = table.text("kind").unwrap_or("unique").to_string();
     let (is_group, release) = (kind == "group", table.is_on("release"));
+    let (scope, in_scope) = build.scope_of_name(table);
     let words = build.words();
     let (who, to, whose) = (words.host(host), words.named(server), words.named(address));
     let what = if release { "gives up" } else { "claims" };
-    let says = format!("{who} {what} {name} ({kind}) at {to} for {whose}");
+    let says = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
     let step = Step::at_each(&[host], says, away, move |host, stage| {
         let claim = Claim {
             id: stage.step_number() as u16,
             name: &name,
-            scope: &ScopeId::none(),
+            scope: &scope,
             nb_flags: NbFlags::new(is_group, NodeType::P),
             address,
             ttl: 0,

@@ -150,8 +150,9 @@ impl NbtWitness {
         });
         let known = holder.is_none_or(|holder| {
             let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
+            let scope = world.host(holder.id()).netbios_scope();
             let running = self.servers.iter().filter_map(|one| wins_at(*one, &self.plan, world));
-            let records = running.map(|wins| wins.core().names.get(name, &Default::default()));
+            let records = running.map(|wins| wins.core().names.get(name, &scope));
             let mut records = records.peekable();
             records.peek().is_none()
                 || records.flatten().any(|r| r.is_active() && r.addresses().any(leads))

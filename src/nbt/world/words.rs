@@ -1,9 +1,10 @@
 //! What a scenario file can say of a NetBT client.
 
-use crate::nbt::{NbtProfile, Role};
+use crate::nbt::{NamedService, NbtProfile, Role};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::{Parameters, Worded, parameters, words};
+use crate::wire::ScopeId;
 use crate::wire::name_service::NodeType;
 
 words! { NodeType { "H" => H, "B" => B, "P" => P, "M" => M } }
@@ -12,6 +13,17 @@ words! { Role {
     "server" => Server,
     "bdc" => BackupController,
     "pdc" => PrimaryController,
+    "no-sharing" => Minimal,
+} }
+words! { NamedService {
+    "iis" => Iis,
+    "ras-server" => RasServer,
+    "ras-client" => RasClient,
+    "netdde" => NetDde,
+    "exchange" => Exchange,
+    "sms" => Sms,
+    "netmon-agent" => MonitorAgent,
+    "netmon" => Monitor,
 } }
 
 /// Parameters of the client profile that can be set one by one.
@@ -47,11 +59,27 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         ignores_foreign_demands: Switch, "Ignore demands of strangers (Q269239).";
         single_server_stays_b: Switch, "Never ask a single silent server again (Q155501).";
         ands_subnets: Switch, "Take other subnets' addresses for near ones (Q139985).";
+        uses_lmhosts: Switch, "Whether LMHOSTS is read (EnableLMHOSTS).";
+        lmhosts_timeout: Interval, "Reading LMHOSTS ends after twice this (LmhostsTimeout).";
+        preloads_max: Number(0, 100_000), "Lines with #PRE that are loaded (Q126263).";
+        domain_lines_max: Number(1, 25), "Lines with #DOM that count for one domain (Q130273).";
+        reads_all_alternates: Switch, "All files of a #BEGIN_ALTERNATE block are read (Q247682).";
+        joins_multihomed_lines: Switch, "Lines with #MH make one answer (Q249866).";
+        preloads_before_network: Switch, "At the start no file of a server can be included (Q120896).";
+        proxy: Switch, "Whether it answers for WINS to B-nodes (EnableProxy). Default false.";
+        proxy_checks_claims: Switch, "A proxy refuses names that WINS has (EnableProxyRegCheck).";
+        capitalizes_scope: Switch, "The dialog turns a typed scope into capitals (Q163112).";
+        typed_servers_make_h: Switch, "With servers of its own it ignores option 46 (Q142042).";
+        swaps_for_each_name: Switch, "An M-node swaps its servers for each unanswered name (Q151472).";
+        skips_multihomed_refresh: Switch, "Names with several addresses are not refreshed (Q150144).";
+        releases_first_adapter: Switch, "Shutting down releases the first address only (Q184832).";
+        reregisters_first_adapter: Switch, "nbtstat -RR registers the first address only (Q304559).";
     }
     without {
         label: "the host's `profile`";
-        broadcasts_in_pairs master_names_by_broadcast broadcasts_at_shutdown broadcast_ttl name_ttl:
-            "what tells Samba from Windows on the wire";
+        broadcasts_in_pairs master_names_by_broadcast broadcasts_at_shutdown broadcast_ttl name_ttl
+        status_padding:
+            "what tells one system from another on the wire";
         return_rule release_refresh pings_addresses:
             "as the version has it: no scenario was in need of another value";
     }
@@ -67,6 +95,13 @@ pub static CLIENT: Spec = Spec {
             key("domain", Ref("domain"), "Its domain or workgroup."),
             key("role", Role::KIND, "Default workstation."),
             key("node_type", NodeType::KIND, "Default H with a WINS server, else B."),
+            key("scope", Text, "Its NetBIOS scope; \"*\" for none, whatever a lease says."),
+            key(
+                "lmhosts",
+                Either(&[Text, List(&Text)]),
+                "Its LMHOSTS file: a path, or a list of lines.",
+            ),
+            key("services", List(&NamedService::KIND), "Services whose names it registers too."),
             key(
                 "local_master",
                 Switch,
@@ -90,3 +125,11 @@ pub const WHO_ASKS: Key = key("hosts", Hosts, "Who asks. Default: every client."
 
 /// The name that a word is about.
 pub const ASKED_NAME: Key = must("name", Text, "A host, or a NetBIOS name with its suffix.");
+
+/// The scope of that name.
+pub const NAME_SCOPE: Key = key("scope", Text, "The NetBIOS scope of the name. Default: none.");
+
+/// What follows a name in a sentence to say its scope.
+pub fn in_scope(scope: &ScopeId) -> String {
+    if scope.is_none() { String::new() } else { format!(" in scope {}", scope.text()) }
+}

@@ -3,6 +3,7 @@
 use super::unread::{ANY, ServiceKey};
 use super::{Reading, SettingsReader, parameters};
 use crate::registry::{KeyPath, Registry};
+use crate::wire::{NameError, ScopeId};
 use std::net::Ipv4Addr;
 
 /// The name of the service.
@@ -39,6 +40,16 @@ parameters! {
         refresh_opcode: u32 = REFRESH_OPCODE "RefreshOpCode";
         /// Whether demands of strangers are ignored (Q269239).
         no_release_on_demand: bool = NO_RELEASE_ON_DEMAND "NoNameReleaseOnDemand";
+        /// Whether LMHOSTS is read.
+        enable_lmhosts: bool = ENABLE_LMHOSTS "EnableLMHOSTS";
+        /// Wait for LMHOSTS.
+        lmhosts_timeout: u32 = LMHOSTS_TIMEOUT "LmhostsTimeout";
+        /// Whether it is a proxy agent.
+        enable_proxy: bool = ENABLE_PROXY "EnableProxy";
+        /// Whether that refuses names which WINS has.
+        proxy_checks: bool = PROXY_CHECKS "EnableProxyRegCheck";
+        /// The NetBIOS scope; `*` for none, empty for that of a lease.
+        scope_id: String = SCOPE_ID "ScopeId";
     }
 }
 
@@ -95,6 +106,16 @@ pub struct NetBtSettings {
     pub parameters: NetBtParameters,
     /// The name servers of all adapters, in the order of these, each once.
     pub servers: Vec<Ipv4Addr>,
+    /// The scope, if one is said or that there is none.
+    pub scope: Option<ScopeId>,
+}
+
+/// The scope that a text stands for: `*` is none.
+///
+/// # Errors
+/// It is no scope.
+pub fn scope_of(text: &str) -> Result<ScopeId, NameError> {
+    if text == "*" { Ok(ScopeId::none()) } else { ScopeId::new(text.as_bytes()) }
 }
 
 impl NetBtSettings {
@@ -133,6 +154,16 @@ impl NetBtSettings {
                 Err(_) => reader.mistake(&key, name, "an address", format!("the text `{text}`")),
             }
         }
-        reader.done(NetBtSettings { parameters, servers })
+        let text = parameters.scope_id.as_ref().filter(|text| !text.is_empty());
+        let scope = text.and_then(|text| scope_of(text).ok());
+        if let (Some(text), None) = (text, &scope) {
+            reader.mistake(
+                &path(PARAMETERS),
+                NetBtParameters::SCOPE_ID,
+                "a scope",
+                format!("the text `{text}`"),
+            );
+        }
+        reader.done(NetBtSettings { parameters, servers, scope })
     }
 }

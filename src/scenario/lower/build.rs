@@ -82,6 +82,11 @@ impl<'a> Build<'a> {
         read.ok().inspect(|bytes| self.said.fold_bytes(bytes))
     }
 
+    /// Whether there is such a file beside the scenario.
+    pub(crate) fn has_file(&self, path: &str) -> bool {
+        (self.files)(path).is_ok()
+    }
+
     /// The entry of the file that a host comes from; a router that is a host has none.
     pub(crate) fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
         self.named("host").get(self.group_entries[self.plan.hosts[host.index()].group.index()])

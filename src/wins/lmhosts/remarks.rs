@@ -1,7 +1,8 @@
 //! What is imported, or passed over as a comment, and may be meant otherwise.
 
-use super::{LmhostsEntry, letters_of, parse_lmhosts, split_name, split_word};
+use super::{LmhostsEntry, parse_lmhosts};
 use crate::wins::mapping::StaticType;
+use crate::wire::lmhosts::{letters_of, misread};
 use std::collections::BTreeMap;
 
 /// A line that an import reads without complaint, and that may not say what was meant.
@@ -22,7 +23,7 @@ pub fn lmhosts_remarks(text: &[u8]) -> Vec<LmhostsRemark> {
     let mut found = Vec::new();
     for (line, text) in (1u32..).zip(letters_of(text).split('\n')) {
         let text = text.trim();
-        let what = replaced.get(&line).cloned().into_iter().chain(misread(text));
+        let what = replaced.get(&line).cloned().into_iter().chain(misread(text, false));
         found.extend(what.map(|what| LmhostsRemark { line, text: text.to_string(), what }));
     }
     found
@@ -40,53 +41,6 @@ fn replaced(entries: &[LmhostsEntry]) -> BTreeMap<u32, String> {
         }
     }
     found
-}
-
-/// What is to be said of a comment that begins with a word like a keyword.
-fn misread(line: &str) -> Option<String> {
-    let (_, rest) = split_word(line);
-    if line.starts_with('#') {
-        return None;
-    }
-    let (_, mut rest) = split_name(rest).ok()?;
-    loop {
-        let after = rest.strip_prefix('#')?;
-        let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
-        let (word, next) = (&after[..end], after[end..].trim_start());
-        let group = word.starts_with("DOM:") || word.starts_with("SG:");
-        if !group && !["MH", "PRE", "NOFNR"].contains(&word) {
-            let meant = meant(word, next)?;
-            return Some(format!("`#{word}` begins a comment: the keyword is `{meant}`"));
-        }
-        rest = next;
-    }
-}
-
-/// The keyword that a word nearly is, where it makes a difference.
-fn meant(word: &str, next: &str) -> Option<String> {
-    let capitals = word.to_ascii_uppercase();
-    if let Some((key, name)) = word.split_once(':') {
-        let key = key.to_ascii_uppercase();
-        let near = ["DOM", "SG"].into_iter().find(|known| key.len() > 1 && is_near(&key, known));
-        return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
-    }
-    match capitals.as_str() {
-        "MH" => Some("#MH".to_string()),
-        "DOM" | "SG" if !next.is_empty() && !next.starts_with('#') => {
-            Some(format!("#{capitals}:{}", split_word(next).0))
-        }
-        // They say nothing to WINS, but as a comment they hide the keywords behind them.
-        "PRE" | "NOFNR" if next.starts_with('#') => Some(format!("#{capitals}")),
-        _ => None,
-    }
-}
-
-/// Whether one letter at most is wrong, missing or too many.
-fn is_near(one: &str, other: &str) -> bool {
-    let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
-    let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);
-    let ends = one.iter().rev().zip(other.iter().rev()).take_while(|(a, b)| a == b).count();
-    one.len() - ends <= 1 && other.len() - ends <= 1
 }
 
 #[cfg(test)]

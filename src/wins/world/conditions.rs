@@ -5,7 +5,7 @@ use super::measures::WinsMeasures;
 use super::now::{record_count, wins_at};
 use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
-use crate::nbt::world::words::ASKED_NAME;
+use crate::nbt::world::words::{ASKED_NAME, NAME_SCOPE, in_scope};
 use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Table, Toml};
 use crate::scenario::grammar::Kind::*;
@@ -16,7 +16,7 @@ use crate::scenario::{
 };
 use crate::sim::{What, World};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
-use crate::wire::NetbiosName;
+use crate::wire::{NetbiosName, ScopeId};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -64,10 +64,14 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let servers = table.get("server").map(|n| build.wins_hosts(n));
             let name = table.get("name").and_then(|n| build.lookup_target(n))?.name;
             let servers = servers?;
-            let says = format!("{} would not answer for {name}", build.words().servers(&servers));
+            let (scope, in_scope) = build.scope_of_name(table);
+            let says = format!(
+                "{} would not answer for {name}{in_scope}",
+                build.words().servers(&servers)
+            );
             let lacks =
                 |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
-            Some(of_record(build, says, servers, (name, false), lacks))
+            Some(of_record(build, says, servers, (name, scope, false), lacks))
         },
     ),
     table_word(
@@ -125,6 +129,7 @@ static SERVER_KNOWS: Spec = spec(
     &[
         must("server", Hosts, "WINS servers."),
         ASKED_NAME,
+        NAME_SCOPE,
         key("addresses", List(&HostOrAddress), "Exactly these addresses."),
         key("owner", Ref("WINS server"), "The server that owns it."),
         key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
@@ -134,8 +139,10 @@ static SERVER_KNOWS: Spec = spec(
         key("static", Switch, "Whether it is static."),
     ],
 );
-static SERVER_LACKS: Spec =
-    spec("a record to be unknown", &[must("server", Hosts, "WINS servers."), ASKED_NAME]);
+static SERVER_LACKS: Spec = spec(
+    "a record to be unknown",
+    &[must("server", Hosts, "WINS servers."), ASKED_NAME, NAME_SCOPE],
+);
 static RECORD_COUNT: Spec = spec(
     "a number of records",
     &[
@@ -186,14 +193,15 @@ fn of_record(
     build: &Build<'_>,
     says: String,
     servers: Vec<HostRef>,
-    (name, put): (NetbiosName, bool),
+    (name, scope, put): (NetbiosName, ScopeId, bool),
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let holds = move |at, view: &View<'_>| fits(record_at(at, &name, view.plan, view.world));
+    let [sought, shown] = [(name, scope.clone()), (name, scope)];
+    let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view.plan, view.world));
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
     let found = move |view: &View<'_>| {
-        Some(has(odd_one(&same, |server| fits(server, view))?, &name, view.plan, view.world))
+        Some(has(odd_one(&same, |server| fits(server, view))?, &shown, view.plan, view.world))
     };
     let about = hosts_of(&servers, &build.plan);
     Condition::level(says, about, of_name(name), now, found).echoes(move |step| {
@@ -234,13 +242,14 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     // A domain name is an internet group in the database.
     let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
     let is_static = table.switch("static");
+    let (scope, in_scope) = build.scope_of_name(table);
     let words = build.words();
     let mut parts = vec![table.text("state").unwrap_or("active")];
     parts.extend(is_static.map(|on| if on { "static" } else { "dynamic" }));
     parts.extend(table.text("kind"));
     let have = if servers.len() == 1 { "has" } else { "have" };
     let who = words.servers(&servers);
-    let mut says = format!("{who} {have} {name} as {} record", parts.join(" "));
+    let mut says = format!("{who} {have} {name}{in_scope} as {} record", parts.join(" "));
     if let Some(list) = &addresses {
         says.push_str(&format!(" with exactly {}", words.addresses(list)));
     }
@@ -265,26 +274,27 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(of_record(build, says, servers, (name, true), move |record| record.is_some_and(&fits)))
+    Some(of_record(build, says, servers, (name, scope, true), move |record| {
+        record.is_some_and(&fits)
+    }))
 }
 
 fn record_at<'a>(
     server: HostRef,
-    name: &NetbiosName,
+    (name, scope): &(NetbiosName, ScopeId),
     plan: &Plan,
     world: &'a World,
 ) -> Option<&'a NameRecord> {
-    wins_at(server, plan, world)?.core().names.get(name, &Default::default())
+    wins_at(server, plan, world)?.core().names.get(name, scope)
 }
 
 /// The first record, by name, that the first server and one of the others do not have alike.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     // A released record counts as its partners still see it.
-    let looks = |server: HostRef| -> BTreeMap<NetbiosName, u64> {
+    let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
-        let look = |record: &NameRecord| match RecordLook::of(Some(record)) {
-            RecordLook::Active(look) | RecordLook::Released(look) => Some((record.name, look)),
-            RecordLook::Gone => None,
+        let look = |record: &NameRecord| {
+            Some(((record.name, record.scope.clone()), RecordLook::of(Some(record)).print()?))
         };
         names.into_iter().flatten().filter_map(look).collect()
     };
@@ -292,15 +302,15 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     let mine = looks(first);
     others.iter().find_map(|&other| {
         let theirs = looks(other);
-        let differs = |name: &&NetbiosName| mine.get(name) != theirs.get(name);
+        let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
         let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
         let [a, b] = [first, other].map(|server| has(server, name, view.plan, view.world));
-        Some(format!("{name} keeps them apart: {a}, {b}"))
+        Some(format!("{}{} keeps them apart: {a}, {b}", name.0, in_scope(&name.1)))
     })
 }
 
 /// How a server has a record: `wins-a has 10.1.0.5 (active, version 12 of wins-a)`.
-fn has(server: HostRef, name: &NetbiosName, plan: &Plan, world: &World) -> String {
+fn has(server: HostRef, name: &(NetbiosName, ScopeId), plan: &Plan, world: &World) -> String {
     let own = plan.server_name(server);
     if wins_at(server, plan, world).is_none() {
         return format!("WINS does not run on {own}");

@@ -2,6 +2,7 @@
 
 use super::plan::WinsPlan;
 use crate::base::SimTime;
+use crate::nbt::world::words::in_scope;
 use crate::scenario::amounts::{clock, plural, time};
 use crate::scenario::parameters::word_of;
 use crate::scenario::{HostRef, Words, changes};
@@ -35,6 +36,7 @@ impl Words<'_> {
             true => mapping.name.to_string(),
             false => mapping.name.text(),
         };
+        let name = name + &in_scope(&mapping.scope);
         let addresses = self.addresses(&mapping.addresses);
         format!("{} {name} {addresses}", word_of(mapping.kind)).trim_end().to_string()
     }

@@ -2,7 +2,9 @@
 
 use crate::base::hash_bytes;
 use crate::sim::{LogEntry, News};
-use crate::wins::{NameKind, NameRecord, Observation, RecordState, WinsEvent, WinsVersion};
+use crate::wins::{
+    NameKind, NameRecord, NameTable, Observation, RecordState, WinsEvent, WinsVersion,
+};
 use crate::wire::NetbiosName;
 
 /// What happened to the service.
@@ -48,6 +50,22 @@ pub enum RecordLook {
 }
 
 impl RecordLook {
+    /// How the records of a name look, those of all scopes as one.
+    pub fn of_name(table: &NameTable, name: NetbiosName) -> RecordLook {
+        let plain = RecordLook::of(table.get(&name, &Default::default()));
+        let scoped =
+            table.in_scopes(name).filter_map(|record| RecordLook::of(Some(record)).print());
+        scoped.fold(plain, |all, print| RecordLook::Active(all.print().unwrap_or(0) ^ print))
+    }
+
+    /// The number of the record as partners see it.
+    pub fn print(self) -> Option<u64> {
+        match self {
+            RecordLook::Active(print) | RecordLook::Released(print) => Some(print),
+            RecordLook::Gone => None,
+        }
+    }
+
     /// How this record looks.
     pub fn of(record: Option<&NameRecord>) -> RecordLook {
         let Some(record) = record else { return RecordLook::Gone };

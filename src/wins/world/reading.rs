@@ -279,7 +279,8 @@ impl Build<'_> {
             let message = format!("a mapping of kind {kind_word} needs `addresses`");
             self.mistake(span, message);
         }
-        Some(StaticMapping { exact, ..StaticMapping::new(name, kind, addresses) })
+        let (scope, _) = self.scope_of_name(table);
+        Some(StaticMapping { exact, scope, ..StaticMapping::new(name, kind, addresses) })
     }
 
     /// An LMHOSTS file, read and checked.

@@ -5,6 +5,7 @@ use super::now::serving;
 use super::plan::{NewPartners, partners_of};
 use super::words::{PULLS, PUSHES, STATIC};
 use crate::nbt::world::promised::{Given, GivenUp};
+use crate::nbt::world::words::NAME_SCOPE;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
@@ -14,7 +15,7 @@ use crate::sim::{HostId, Life, World};
 use crate::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
 };
-use crate::wire::{NetbiosName, ScopeId};
+use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;
 
 /// Those most used come first.
@@ -85,8 +86,9 @@ pub static STEPS: &[Word<Step>] = &[
         "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
         |build, table| {
             let (server, name) = record_of(build, table)?;
-            let action = OperatorAction::DeleteRecord { name, scope: ScopeId::none() };
-            let step = at_server(build, server, format!("{name} deleted"), action);
+            let (scope, in_scope) = build.scope_of_name(table);
+            let action = OperatorAction::DeleteRecord { name, scope };
+            let step = at_server(build, server, format!("{name}{in_scope} deleted"), action);
             Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
         },
     ),
@@ -95,8 +97,10 @@ pub static STEPS: &[Word<Step>] = &[
         "The right way to get rid of a wrong entry: every server learns that it is gone.",
         |build, table| {
             let (server, name) = record_of(build, table)?;
-            let action = OperatorAction::TombstoneRecord { name, scope: ScopeId::none() };
-            let step = at_server(build, server, format!("{name} made a tombstone"), action);
+            let (scope, in_scope) = build.scope_of_name(table);
+            let action = OperatorAction::TombstoneRecord { name, scope };
+            let step =
+                at_server(build, server, format!("{name}{in_scope} made a tombstone"), action);
             Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
         },
     ),
@@ -202,7 +206,8 @@ static SCAVENGE: Spec = spec(
     "a scavenging pass",
     &[WHERE, key("force", Switch, "Whether the uptime rule is waived. Default false.")],
 );
-static RECORD: Spec = spec("a record to be changed", &[WHERE, must("name", Name, "The name.")]);
+static RECORD: Spec =
+    spec("a record to be changed", &[WHERE, must("name", Name, "The name."), NAME_SCOPE]);
 static OWNER: Spec =
     spec("an owner to be deleted", &[WHERE, must("owner", HostOrAddress, "Whose records.")]);
 static PUT_RECORD: Spec = spec(
@@ -210,6 +215,7 @@ static PUT_RECORD: Spec = spec(
     &[
         WHERE,
         must("name", Name, "The name."),
+        NAME_SCOPE,
         key("kind", NameKind::KIND, "Default unique."),
         key("state", RecordState::KIND, "Default active."),
         key("static", Switch, "Whether it is static. Default false."),
@@ -355,7 +361,8 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let given = addresses.iter().filter(|_| state == RecordState::Active);
     let given: Vec<Given> = given.map(|address| Given(name, several, Err(*address))).collect();
     let version = version.map(VersionId);
-    let scope = ScopeId::none();
+    let (scope, in_scope) = build.scope_of_name(table);
+    says.push_str(&in_scope);
     let record =
         PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
     let step = at_server(build, server, says, OperatorAction::PutRecord(record));

@@ -49,7 +49,9 @@ impl Witness for WinsWitness {
             }
             Some(&WinsNews::Observed(Observation::Conflict { name, incoming, kept })) => {
                 let wins = world.host(host.id()).wins();
-                let record = wins.and_then(|w| w.core().names.get(&name, &Default::default()));
+                let table = wins.map(|wins| &wins.core().names);
+                let record = table
+                    .and_then(|t| t.get(&name, &Default::default()).or(t.in_scopes(name).next()));
                 // The owner of a normal group is whoever was pulled last (MS-WINSRA figure 5): no news.
                 if record.is_none_or(|record| record.kind != NameKind::Group) {
                     let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
@@ -148,6 +150,7 @@ impl WinsWitness {
 
 fn opened(host: HostRef, world: &World, out: &mut dyn Audience) {
     let Some(wins) = world.host(host.id()).wins() else { return };
-    let looks = wins.core().names.iter().map(|record| (record.name, RecordLook::of(Some(record))));
+    let table = &wins.core().names;
+    let looks = table.iter().map(|record| (record.name, RecordLook::of_name(table, record.name)));
     out.tell(host, What::told(&OfServer::Opened(looks.collect())));
 }

@@ -1,5 +1,6 @@
 //! What a scenario file can say of a WINS server.
 
+use crate::nbt::world::words::NAME_SCOPE;
 use crate::scenario::document::{Item, Toml};
 use crate::scenario::grammar::Kind::*;
 
@@ -200,6 +201,7 @@ pub static STATIC: Spec = spec(
     "a static mapping",
     &[
         must("name", Name, "The name; with a suffix, only that record is made."),
+        NAME_SCOPE,
         key("kind", StaticType::KIND, "Default unique."),
         key("addresses", List(&HostOrAddress), "1 to 25 addresses; one for a unique mapping."),
     ],
