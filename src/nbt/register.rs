@@ -10,8 +10,8 @@ use super::servers::{ServerStanding, wait_after};
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::name_service::compose::{self, Claim};
-use crate::wire::name_service::{NbFlags, NodeType, Rcode};
-use std::net::Ipv4Addr;
+use crate::wire::name_service::{NbFlags, NodeType, PORT, Rcode};
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Duplicate name seen while claiming it (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
@@ -115,7 +115,12 @@ impl NbtClient {
         if held.asks_server() {
             let position = held.only_adapter().unwrap_or(held.address);
             let claim = self.claim_of(index, self.address_at(position.into()), false);
-            self.send(self.server_list()[usize::from(held.server)], out, |to| write(&claim, to));
+            let server = self.server_list()[usize::from(held.server)];
+            let (to, bytes) = (SocketAddrV4::new(server, PORT), out.write(|to| write(&claim, to)));
+            out.push(match multihomed && held.is_leaving() && !self.has_address(server) {
+                true => NbtOutput::SendFrom { from: claim.address, to, bytes },
+                false => NbtOutput::Send { to, bytes },
+            });
         } else {
             self.broadcast(held.adapter, out, |from, to| {
                 write(&self.claim_of(index, from, true), to)

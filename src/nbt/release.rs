@@ -84,7 +84,7 @@ impl NbtClient {
         let (count, more) = (self.server_count(), self.addresses_of(index).1.len());
         let skips_others = self.config.profile.releases_first_adapter && !self.is_running();
         let held = &mut self.names[index];
-        if accepted && !skips_others && usize::from(held.address) < more {
+        if !skips_others && usize::from(held.address) < more {
             held.address += 1;
             self.turn_to(index, self.names[index].server, now, out);
         } else if held.after_release == AfterRelease::ClaimAgain && held.turns + 1 < count {

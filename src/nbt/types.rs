@@ -217,6 +217,16 @@ pub enum NbtOutput {
         /// The payload.
         bytes: ByteRange,
     },
+    /// The same from one adapter of several, whichever way is the shortest: a server releases the address that
+    /// a release comes from.
+    SendFrom {
+        /// The address of the adapter.
+        from: Ipv4Addr,
+        /// To whom.
+        to: SocketAddrV4,
+        /// The payload.
+        bytes: ByteRange,
+    },
     /// Send a datagram from UDP port 137 to port 137 of the subnet's broadcast address.
     Broadcast {
         /// The address of the adapter that sends it.

@@ -14,6 +14,7 @@ mod captures_of_scenarios;
 mod checkpoint_cuts;
 mod circles;
 mod cli;
+mod client;
 mod cluster;
 mod cluster_errors;
 mod cluster_events;

@@ -11,7 +11,7 @@ use crate::sim::{Adapter, Desk, HostNotice, LogEntry, NameIs, What};
 use crate::wins::world::WinsNews;
 use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use crate::wire::name_service::PORT;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// A host at work, at one of its addresses.
 pub(super) struct Acting<'a, 'd> {
@@ -41,6 +41,11 @@ impl Acting<'_, '_> {
         self.further.map_or_else(|| choose(self.desk), |(_, at)| self.desk.place_of(at))
     }
 
+    /// The adapter with this address.
+    fn way_from(&self, from: Ipv4Addr) -> Adapter {
+        self.way(|desk| desk.adapters().find(|(.., own)| *own == from).unwrap_or(desk.adapter()))
+    }
+
     fn send_from(&mut self, way: Adapter, to: SocketAddrV4, bytes: &[u8]) {
         let header = PacketHeader::udp(SocketAddrV4::new(way.2, PORT), to);
         self.desk.send(way.0, &header, bytes);
@@ -58,9 +63,11 @@ impl Effects for Acting<'_, '_> {
             NbtOutput::Send { to, bytes } => {
                 self.send_from(self.way(|desk| desk.way_to(*to.ip())), to, out.bytes(bytes));
             }
+            NbtOutput::SendFrom { from, to, bytes } => {
+                self.send_from(self.way_from(from), to, out.bytes(bytes))
+            }
             NbtOutput::Broadcast { from, bytes } => {
-                let found = self.desk.adapters().find(|(.., own)| *own == from);
-                let way = self.way(|desk| found.unwrap_or(desk.adapter()));
+                let way = self.way_from(from);
                 let to = SocketAddrV4::new(self.desk.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }

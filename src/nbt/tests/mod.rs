@@ -2,6 +2,9 @@
 
 mod calls;
 mod defence;
+mod failover;
+mod lmhosts;
+mod proxy;
 mod registration;
 mod resolution;
 mod rest;
@@ -126,7 +129,9 @@ impl Rig {
         let mut replies = Vec::new();
         for item in &out.items {
             let (to, bytes) = match *item {
-                NbtOutput::Send { to, bytes } => (Some(*to.ip()), out.bytes(bytes)),
+                NbtOutput::Send { to, bytes } | NbtOutput::SendFrom { to, bytes, .. } => {
+                    (Some(*to.ip()), out.bytes(bytes))
+                }
                 NbtOutput::Broadcast { bytes, .. } => (None, out.bytes(bytes)),
                 ref other => {
                     self.told.push((self.now, other.clone()));

@@ -383,6 +383,7 @@ fn a_wins_server_on_the_same_host_is_heard() {
     assert!(rig.client.owned_names().all(|held| Some(held.state) == by(ME)));
 }
 
+// rule: client/wfw
 #[test]
 fn windows_for_workgroups_refreshes_whatever_is_granted() {
     let refreshes = |refresh_every| {

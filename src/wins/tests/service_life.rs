@@ -161,6 +161,8 @@ fn the_list_of_domain_masters_is_up_to_three_minutes_old() {
     assert_eq!(list(&mut bench), [(name("NORTH#1B"), host(1))]);
     bench.wait(SimDuration::from_secs(1));
     assert_eq!(list(&mut bench), [(name("SOUTH#1B"), host(2))]);
+    let all = crate::wire::NetbiosName::ALL_DOMAIN_MASTERS.to_string();
+    assert_eq!(bench.query(&all), Some((false, vec![host(2)])));
 }
 
 fn with_partner(profile: WinsProfile, interval: SimDuration) -> Bench {
