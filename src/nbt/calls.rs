@@ -5,7 +5,7 @@ use super::client::NbtClient;
 use super::errands::{CallerClaim, StatusPurpose};
 use super::identity::StartupName;
 use super::name_table::ALL_ADAPTERS;
-use super::query::{Asker, Query};
+use super::query::{Query, QueryOwner};
 use super::types::{NameState, NameUse, NbtOutput};
 use crate::base::{Outbox, SimTime};
 use crate::wire::name_calls::{NameCall, NameReply};
@@ -26,7 +26,7 @@ impl NbtClient {
                 }
             }
             NameCall::Resolve { request, name, adapter } => {
-                let query = Query::new(Asker::Service(request), name, now);
+                let query = Query::new(QueryOwner::Service(request), name, now);
                 self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);
             }
             NameCall::NodeStatus { request, name, address } => {
@@ -36,7 +36,7 @@ impl NbtClient {
             }
             NameCall::DomainMasters { request } if self.will_ask() => {
                 let name = NetbiosName::ALL_DOMAIN_MASTERS;
-                self.resolve(Query::new(Asker::DomainList(request), name, now), now, out);
+                self.resolve(Query::new(QueryOwner::DomainList(request), name, now), now, out);
             }
             NameCall::DomainMasters { request } => self.ask_domain_masters(request, &[], now, out),
             NameCall::Remember { name, address } => {

@@ -4,7 +4,7 @@ use super::cache::Cache;
 use super::errands::Errands;
 use super::identity::{Identity, MSBROWSE, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
-use super::query::{Asker, Query};
+use super::query::{Query, QueryOwner};
 use super::servers::{ServerChoice, at_least, tries_of};
 use super::types::{
     Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
@@ -218,7 +218,8 @@ impl NbtClient {
         self.names.iter().position(|held| held.name == *name && held.is_on(adapter))
     }
 
-    /// The adapter on the subnet of a neighbour: no other address of the host begins with as many of its bits.
+    /// The adapter on the subnet of a neighbour: no other address of the host begins with as many of its
+    /// bits.
     pub(super) fn adapter_near(&self, neighbour: Ipv4Addr) -> u8 {
         let apart = |&position: &usize| self.address_at(position).to_bits() ^ neighbour.to_bits();
         (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
@@ -618,7 +619,7 @@ impl Machine for NbtClient {
             }
             NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
             NbtInput::Resolve { request, name } => {
-                self.resolve(Query::new(Asker::Program(request), name, now), now, out);
+                self.resolve(Query::new(QueryOwner::Program(request), name, now), now, out);
             }
             NbtInput::Call(call) => self.call(call, now, out),
             NbtInput::AddName { name, kind } => {

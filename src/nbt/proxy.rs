@@ -1,11 +1,12 @@
-//! The proxy agent: a WINS client that answers the broadcasts of B-nodes for hosts beyond the router (Q121004).
+//! The proxy agent: a WINS client that answers the broadcasts of B-nodes for hosts beyond the router
+//! (Q121004).
 //!
-//! It answers from its cache alone. What is not there it asks its server for, in time for the B-node's next try.
-//! It registers nobody: B-nodes stay unknown to WINS.
+//! It answers from its cache alone. What is not there it asks its server for, in time for the B-node's next
+//! try. It registers nobody: B-nodes stay unknown to WINS.
 
 use super::choice::OwnSubnet;
 use super::client::NbtClient;
-use super::query::{Asker, Query};
+use super::query::{Query, QueryOwner};
 use super::types::NbtOutput;
 use crate::base::{Outbox, SimTime};
 use crate::wire::name_service::compose::{self, Responder};
@@ -93,7 +94,7 @@ impl NbtClient {
                 .map(|&address| NbEntry { flags, address })
                 .collect();
         }
-        let query = Query::new(Asker::Proxy, name, now);
+        let query = Query::new(QueryOwner::Proxy, name, now);
         let has_room = self.queries.len() < PROXY_QUERIES_MAX;
         if has_room && !self.queries.iter().any(|other| other.goes_with(&query)) {
             self.resolve(query, now, out);

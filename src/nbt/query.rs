@@ -6,7 +6,7 @@ use crate::wire::NetbiosName;
 
 /// Who waits for a look-up, with the number that its answer bears.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Asker {
+pub(super) enum QueryOwner {
     /// A program of the user's.
     Program(u32),
     /// The service that makes calls.
@@ -35,7 +35,7 @@ pub(super) enum QueryPhase {
 /// A look-up on its way.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Query {
-    pub asker: Asker,
+    pub asker: QueryOwner,
     /// The adapter that broadcasts it, or `ALL_ADAPTERS`.
     pub adapter: u8,
     pub name: NetbiosName,
@@ -56,7 +56,7 @@ pub(super) struct Query {
 
 impl Query {
     /// One that nobody has been asked about yet.
-    pub fn new(asker: Asker, name: NetbiosName, now: SimTime) -> Query {
+    pub fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
         Query {
             asker,
             adapter: ALL_ADAPTERS,
@@ -83,6 +83,6 @@ impl Query {
 
     /// Whether nobody but servers is asked.
     pub fn is_for_servers(&self) -> bool {
-        matches!(self.asker, Asker::Proxy | Asker::DomainList(_))
+        matches!(self.asker, QueryOwner::Proxy | QueryOwner::DomainList(_))
     }
 }

@@ -3,7 +3,7 @@
 
 use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
-use super::query::{Asker, Query, QueryPhase};
+use super::query::{Query, QueryOwner, QueryPhase};
 use super::servers::{ServerStanding, tries_of, wait_after};
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
@@ -216,10 +216,10 @@ impl NbtClient {
     ) {
         let Query { name, started, .. } = *query;
         match query.asker {
-            Asker::Program(request) => {
+            QueryOwner::Program(request) => {
                 out.push(NbtOutput::Resolved { request, name, resolution, source, started })
             }
-            Asker::Service(request) => {
+            QueryOwner::Service(request) => {
                 let addresses = resolution.addresses(out).collect();
                 let group = matches!(resolution, Resolution::Found { group: true, .. });
                 let by_broadcast = match source {
@@ -232,15 +232,16 @@ impl NbtClient {
                     NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
                 );
             }
-            Asker::Proxy => {}
-            Asker::DomainList(request) => {
+            QueryOwner::Proxy => {}
+            QueryOwner::DomainList(request) => {
                 let masters = Vec::from_iter(resolution.addresses(out));
                 self.ask_domain_masters(request, &masters, now, out);
             }
         }
     }
 
-    /// Puts an answer into the cache, unless the next one may well be another: masters change at every election.
+    /// Puts an answer into the cache, unless the next one may well be another: masters change at every
+    /// election.
     pub(super) fn remember(&mut self, entry: CacheEntry, now: SimTime) {
         let name = entry.name;
         if name.suffix() != Suffix::LOCAL_MASTER && name != NetbiosName::ALL_DOMAIN_MASTERS {

@@ -62,8 +62,8 @@ impl NbtClient {
         });
     }
 
-    /// Gives an answer to the request it belongs to; false if there is none. A multihomed host may answer from
-    /// another address than it was asked at.
+    /// Gives an answer to the request it belongs to; false if there is none. A multihomed host may answer
+    /// from another address than it was asked at.
     pub(super) fn receive_status(
         &mut self,
         packet: &NamePacket<'_>,

@@ -217,8 +217,8 @@ pub enum NbtOutput {
         /// The payload.
         bytes: ByteRange,
     },
-    /// The same from one adapter of several, whichever way is the shortest: a server releases the address that
-    /// a release comes from.
+    /// The same from one adapter of several, whichever way is the shortest: a server releases the address
+    /// that a release comes from.
     SendFrom {
         /// The address of the adapter.
         from: Ipv4Addr,

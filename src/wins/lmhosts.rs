@@ -1,8 +1,8 @@
 //! LMHOSTS files, as WINS imports them (Q163524, Q249866).
 //!
-//! A line that cannot be understood is skipped, whatever is wrong with it, and the others are imported, as WINS
-//! does it with names over 15 characters and bad addresses (events 4278 and 4279). `#INCLUDE` is such a line: an
-//! import reads one file.
+//! A line that cannot be understood is skipped, whatever is wrong with it, and the others are imported, as
+//! WINS does it with names over 15 characters and bad addresses (events 4278 and 4279). `#INCLUDE` is such a
+//! line: an import reads one file.
 
 mod remarks;
 

@@ -53,10 +53,11 @@ fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
         let file = format!("REGEDIT4\n[HKEY_LOCAL_MACHINE\\{KEY}]\n\"{value}\"={kind}{data}\n");
         let edit = format!("{{ on = '{host}', key = '{KEY}', value = '{value}', data = {data} }}");
         let reboot = format!("fault = [{{ at = '4min', lasts = '1min', reboot = '{host}' }}]");
+        let empty = format!("host.{host}.registry = \"REGEDIT4\\n\"");
         assert_eq!(finds(""), !found, "without {value}");
         assert_eq!(finds(&format!("host.{host}.registry = {file:?}")), found, "{value}");
         assert_eq!(
-            finds(&format!("step = [{{ at = '3min', set_registry = {edit} }}]\n{reboot}")),
+            finds(&format!("step = [{{ at = '3min', set_registry = {edit} }}]\n{reboot}\n{empty}")),
             found,
             "{value}"
         );

@@ -399,6 +399,40 @@ fn log_on_claims_the_name_of_the_user() {
     );
 }
 
+const DOMAIN: &str = r#"
+title = "two controllers and a user"
+duration = "10min"
+subnet.office = "10.1.0.0/24"
+domain.corp = "CORP"
+host.wins = { on = "office", wins = true }
+host.pdc = { on = "office", nbt = { servers = ["wins"], domain = "corp", role = "pdc" } }
+host.bdc = { on = "office", user = "ALICE", nbt = { servers = ["wins"], domain = "corp", role = "bdc" } }
+"#;
+
+#[test]
+fn names_go_with_users_and_roles() {
+    for (step, record) in [
+        ("log_off = 'bdc'", "name = 'ALICE#03', state = 'released'"),
+        ("promote = 'bdc'", "name = 'CORP#1B', addresses = ['bdc']"),
+        ("demote = 'pdc'", "name = 'CORP#1B', state = 'released'"),
+    ] {
+        step_decides(
+            DOMAIN,
+            &format!("at = '5min'\n{step}"),
+            &format!("server_knows = {{ server = 'wins', {record} }}"),
+        );
+    }
+}
+
+#[test]
+fn reload_cache_makes_a_host_ask_again() {
+    let asks =
+        "workload.day.lookups = { hosts = 'bdc', names = ['pdc'], every = '10s', from = '3min' }";
+    let (without, with) =
+        without_and_with(&format!("{DOMAIN}{asks}"), "at = '5min'\nreload_cache = 'bdc'");
+    assert_eq!(figure(&with, "wins.answered_yes"), figure(&without, "wins.answered_yes") + 1.0);
+}
+
 #[test]
 fn lookup_is_one_look_up_by_each_host() {
     let step = "at = \"1h\"\nlookup = { host = [\"desk\", \"ghost\"], name = \"desk\" }";

@@ -69,7 +69,8 @@ fn profile_of(version: HostProfile) -> ClientProfile {
         HostProfile::W2k => ClientProfile::w2k(),
         HostProfile::Wfw => ClientProfile::wfw(),
         HostProfile::W98 => ClientProfile::w98(),
-        // Which client a Linux machine has is not Samba's choice: this one does what RFC 2131 says, and no more.
+        // Which client a Linux machine has is not Samba's choice: this one does what RFC 2131 says, and no
+        // more.
         HostProfile::Samba => ClientProfile::nt40(),
         HostProfile::W2k3 | HostProfile::Xp => ClientProfile::xp(),
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => ClientProfile::nt351(),

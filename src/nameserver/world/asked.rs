@@ -81,7 +81,8 @@ impl World {
         });
     }
 
-    /// An administrator makes a domain controller the primary one, or a backup: the 1B name goes with the role.
+    /// An administrator makes a domain controller the primary one, or a backup: the 1B name goes with the
+    /// role.
     pub fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel) {
         at_names(self, id, sched, |names, desk| {
             let Some(install) = &mut names.install else { return };

@@ -1,7 +1,8 @@
 //! When a client reads its file.
 //!
-//! No files travel here: a node status request for the server's name stands for the session in which an included
-//! file is fetched. Each time a server has answered or stayed silent, reading begins again with that knowledge.
+//! No files travel here: a node status request for the server's name stands for the session in which an
+//! included file is fetched. Each time a server has answered or stayed silent, reading begins again with that
+//! knowledge.
 
 use super::table::{FileServer, Lmhosts};
 use crate::base::{Outbox, SimTime};

@@ -30,8 +30,9 @@ pub struct LmhostsFlaw {
 }
 
 impl Lmhosts {
-    /// Makes the table of a file. `open` gives the file that the path of an `#INCLUDE` stands for, or says why
-    /// there is none. Lines that cannot be used are left out and named, an `#INCLUDE` that loops among them.
+    /// Makes the table of a file. `open` gives the file that the path of an `#INCLUDE` stands for, or says
+    /// why there is none. Lines that cannot be used are left out and named, an `#INCLUDE` that loops among
+    /// them.
     pub fn load(
         file: &LmhostsFile,
         open: impl FnMut(&str) -> Result<LmhostsFile, String>,

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Version; servers used; whether a "no" sends a query on; minutes until it is back at a primary that was away
-/// at its start, if it goes back by itself.
+/// Version; servers used; whether a "no" sends a query on; minutes until it is back at a primary that was
+/// away at its start, if it goes back by itself.
 const VERSIONS: [(&str, usize, bool, Option<u64>); 10] = [
     ("wfw", 2, true, None),
     ("w95", 2, true, None),

@@ -386,14 +386,13 @@ fn a_wins_server_on_the_same_host_is_heard() {
 // rule: client/wfw
 #[test]
 fn windows_for_workgroups_refreshes_whatever_is_granted() {
-    let refreshes = |refresh_every| {
-        let profile = NbtProfile { refresh_every, ..NbtProfile::w95() };
+    let refreshes = |profile| {
         let mut rig = one_name(profile, NodeType::P, &[(PRIMARY, FINE)]);
         rig.run(at(3 * 16 * MINUTE + 1000));
         rig.about(name("FILES"), Opcode::Refresh).len()
     };
-    assert_eq!(refreshes(None), 0, "half of six days");
-    assert_eq!(refreshes(Some(SimDuration::from_mins(16))), 3, "Q153713");
+    assert_eq!(refreshes(NbtProfile::w95()), 0, "half of six days");
+    assert_eq!(refreshes(NbtProfile::wfw()), 3, "Q153713");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! How a scenario gives a client its LMHOSTS file.
 //!
-//! Included files stand in the folder of the scenario: `\\PDC\public\hosts` is `PDC/public/hosts` there, or else
-//! just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`.
+//! Included files stand in the folder of the scenario: `\\PDC\public\hosts` is `PDC/public/hosts` there, or
+//! else just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`.
 
 use crate::nbt::{Lmhosts, LmhostsFile};
 use crate::scenario::Build;

@@ -89,7 +89,12 @@ pub static STEPS: &[Word<Step>] = &[
             let hosts = clients(build, &entry.node);
             let who = build.words().hosts(&hosts);
             let says = format!("{who} release and register all their names");
-            Some(Step::at_each(&hosts, says, mute, |host, stage| {
+            let why = |host: HostRef, world: &World| {
+                let profile = world.host(host.id()).nbt().map(|nbt| &nbt.config().profile);
+                let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
+                mute(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
+            };
+            Some(Step::at_each(&hosts, says, why, |host, stage| {
                 stage.world.ask(host.id(), NbtInput::ReleaseRefresh, stage.sched);
             }))
         },
