@@ -163,8 +163,8 @@ impl Host {
     }
 
     #[inline]
-    pub(super) fn slot_that_hears(&self, port: u16) -> Option<usize> {
-        self.slot_with(|service| service.hears(port))
+    pub(super) fn slot_that_takes(&self, port: u16, payload: &[u8]) -> Option<usize> {
+        self.slot_with(|service| service.takes(port, payload))
     }
 
     #[inline]

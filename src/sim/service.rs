@@ -24,6 +24,11 @@ pub trait Service: Any + Debug {
     /// Whether it hears datagrams to this port.
     fn hears(&self, port: u16) -> bool;
 
+    /// Whether this datagram is for it. Of services that share a port the first that takes one gets it.
+    fn takes(&self, port: u16, _payload: &[u8]) -> bool {
+        self.hears(port)
+    }
+
     /// Whether a cluster starts and stops it by this name, which the service control manager knows it by: see
     /// [`HostNotice::Run`].
     fn is_called(&self, _name: &str) -> bool {

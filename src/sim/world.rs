@@ -337,7 +337,7 @@ impl World {
         for &h in &woken {
             let host = &self.hosts[h as usize];
             if matches!(host.life, Life::On | Life::ShuttingDown)
-                && let Some(slot) = host.slot_that_hears(port)
+                && let Some(slot) = host.slot_that_takes(port, self.net.packet(packet).payload)
             {
                 self.hand_over((h as usize, slot), packet, sched, |service, heard, desk| {
                     let heard = &Heard { broadcast: true, ..*heard };
@@ -376,10 +376,11 @@ impl World {
             Life::Off | Life::Booting | Life::Paused => return self.net.release(packet),
             Life::On | Life::ShuttingDown => {}
         }
-        let header = self.net.packet(packet).header;
+        let view = self.net.packet(packet);
+        let header = view.header;
         match header.transport {
             Transport::Udp => {
-                let slot = host.slot_that_hears(header.destination.port());
+                let slot = host.slot_that_takes(header.destination.port(), view.payload);
                 let asks = |slot| self.hand_over((h, slot), packet, sched, Service::datagram)?;
                 match slot.and_then(asks) {
                     Some(work) => self.submit(h, work, Queued { packet, slot }, sched),
