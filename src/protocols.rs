@@ -19,6 +19,7 @@ static ALL: &[&Protocol] = &[
     &CLUSTER,
     &REPAIRS,
     &crate::dhcp::world::DHCP,
+    &crate::browser::world::mailslots::MAILSLOTS,
 ];
 
 /// All of them.

@@ -25,6 +25,11 @@ impl NbtClient {
                     self.remove_name(&name, adapter, now, out);
                 }
             }
+            NameCall::Holds { name, adapter } => {
+                out.push(
+                    NameReply::Holds { name, held: self.holds_on(&name, Some(adapter)) }.into(),
+                );
+            }
             NameCall::Resolve { request, name, adapter } => {
                 let query = Query::new(QueryOwner::Service(request), name, now);
                 self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);

@@ -57,6 +57,11 @@ pub struct NbtProfile {
     pub name_ttl: u32,
     /// Zeros behind a node status answer: XP leaves room for three more names (captured).
     pub status_padding: u8,
+    /// Domain controllers that were found by broadcast get a datagram by broadcast alone (Q233517, until 4.0
+    /// SP6).
+    pub trusts_broadcast_answers: bool,
+    /// A datagram to a group goes to the first member that answered (Q136458, TCP/IP-32 3.11b).
+    pub sends_to_one_member: bool,
     /// Life of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
     pub cache_life: SimDuration,
     /// Names the cache holds at most; the one that would expire first makes room. Chosen: a client
@@ -219,6 +224,8 @@ impl NbtProfile {
             broadcast_ttl: 300_000,
             name_ttl: 300_000,
             status_padding: 0,
+            trusts_broadcast_answers: service_pack < 6,
+            sends_to_one_member: false,
             cache_life: SimDuration::from_secs(660),
             cache_capacity: 256,
             initial_refresh: SimDuration::from_secs(960),
@@ -293,6 +300,7 @@ impl NbtProfile {
             preloads_before_network: true,
             swaps_for_each_name: true,
             typed_servers_make_h: false,
+            sends_to_one_member: true,
             refresh_every: Some(SimDuration::from_mins(16)),
             ..NbtProfile::w95()
         }

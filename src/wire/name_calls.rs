@@ -28,6 +28,13 @@ pub enum NameCall {
         /// As it was claimed.
         adapter: u8,
     },
+    /// Asks whether the host holds a name, whoever claimed it: [`NameReply::Holds`] follows at once.
+    Holds {
+        /// The name.
+        name: NetbiosName,
+        /// On which adapter.
+        adapter: u8,
+    },
     /// Looks a name up. A 1D name is looked for on the subnet of this adapter, and never in the cache.
     Resolve {
         /// The caller's number.
@@ -80,6 +87,13 @@ pub enum NameReply {
         adapter: u8,
         /// The host that holds it, or the server that said no; the host's own address if it takes no names.
         by: Ipv4Addr,
+    },
+    /// The answer to [`NameCall::Holds`].
+    Holds {
+        /// The name.
+        name: NetbiosName,
+        /// Whether it is registered, and not in conflict.
+        held: bool,
     },
     /// A look-up has ended.
     Resolved {

@@ -23,6 +23,7 @@ mod cluster_says;
 mod cluster_scenarios;
 mod cluster_support;
 mod clustered_wins;
+mod datagrams;
 mod determinism;
 mod dhcp;
 mod each_of;

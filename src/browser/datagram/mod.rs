@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | unique | to the first address that NetBT finds |
 //! | a normal group | by broadcast: members on other subnets never see it (Q140064, Q130232) |
-//! | a domain's 1C | by broadcast, even from a P node, then to each member in order (Q140473, Q192064) |
+//! | a 1C, or another group whose members WINS lists | by broadcast, even from a P node, then to each member in order (Q140473, Q192064) |
 //! | `*` | by broadcast, to everybody |
 //!
 //! Datagrams wait while their name resolves, and leave in order. One that would make an IP packet of more

@@ -119,7 +119,8 @@ impl DatagramSender {
             return self.transmit(DatagramKind::Unique, Some(first), out);
         }
         self.transmit(DatagramKind::Group, None, out);
-        if is_domain && !(holders.by_broadcast && self.profile.trusts_broadcast_answers) {
+        // Who answered a broadcast hears one too, unless a proxy spoke for it.
+        if !holders.by_broadcast || (is_domain && !self.profile.trusts_broadcast_answers) {
             hosts.for_each(|member| self.transmit(DatagramKind::Group, Some(member), out));
         }
     }

@@ -86,7 +86,11 @@ fn a_unique_name_is_reached_at_its_first_address() {
 #[test]
 fn a_normal_group_is_reached_by_broadcast_whoever_answered() {
     let of_wins = NameHolders { addresses: &[Ipv4Addr::BROADCAST], ..GROUP };
-    for holders in [GROUP, of_wins, NameHolders { is_group: false, ..of_wins }] {
+    for holders in [
+        NameHolders { by_broadcast: true, ..GROUP },
+        of_wins,
+        NameHolders { is_group: false, ..of_wins },
+    ] {
         assert_eq!(bench().reach("CORP#00", holders), ["11 to all"]);
     }
     let faulty = DatagramProfile { sends_to_one_member: true, ..DatagramProfile::default() };
@@ -98,6 +102,7 @@ fn domain_controllers_get_a_broadcast_and_a_copy_each_in_order() {
     let all = ["11 to all", "11 to 10.2.0.9:138", "11 to 10.1.0.3:138"];
     let of_proxy = NameHolders { by_broadcast: true, ..GROUP };
     assert_eq!(bench().reach("CORP#1C", of_proxy), all);
+    assert_eq!(bench().reach("CLERKS#20", GROUP), all, "so do other internet groups");
     let faulty = DatagramProfile { trusts_broadcast_answers: true, ..DatagramProfile::default() };
     assert_eq!(bench_with(faulty, "").reach("CORP#1C", GROUP), all);
     assert_eq!(bench_with(faulty, "").reach("CORP#1C", of_proxy), all[..1]);

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// Live hosts that hold a unique name as registered.
 #[derive(Debug, Default)]
-pub struct NameHolders {
+pub struct HoldersOfNames {
     /// Who has held each name longest. Nearly all have one holder, who needs no list.
     first: BTreeMap<NetbiosName, HostRef>,
     /// All holders of the names that have more than one.
@@ -18,7 +18,7 @@ pub struct NameHolders {
     by: Vec<Vec<NetbiosName>>,
 }
 
-impl NameHolders {
+impl HoldersOfNames {
     /// Who holds a name.
     pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
         let only = || self.first.get(name).map_or(&[][..], std::slice::from_ref);

@@ -26,6 +26,7 @@ use crate::scenario::{HostRef, Watching};
 use crate::sim::World;
 
 pub use news::{EVENTS, NbtNews};
+pub(crate) use steps::mute;
 
 /// What NetBT brings.
 pub static NBT: Protocol = Protocol {

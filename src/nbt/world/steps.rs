@@ -190,7 +190,7 @@ fn clients(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
 }
 
 /// Why a host says nothing.
-pub(super) fn mute(host: HostRef, world: &World) -> Option<&'static str> {
+pub(crate) fn mute(host: HostRef, world: &World) -> Option<&'static str> {
     let is_mute = world.host(host.id()).nbt().is_none();
     away(host, world).or(is_mute.then_some("has no NetBIOS"))
 }

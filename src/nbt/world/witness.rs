@@ -1,7 +1,7 @@
 //! What is true of names: who holds which, whether servers know that, and how each look-up came out.
 
 use super::NbtNews;
-use super::holders::NameHolders;
+use super::holders::HoldersOfNames;
 use super::measures::WaitIsOver;
 use super::promised::LookupTarget;
 use super::truth::NameTruth;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(super) struct NbtWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
-    pub(super) held: NameHolders,
+    pub(super) held: HoldersOfNames,
     truth: NameTruth,
     /// Look-ups whose answers are awaited.
     asked: BTreeMap<(HostRef, u32), LookupTarget>,
@@ -31,7 +31,7 @@ pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     Some(Box::new(NbtWitness {
         plan: plan.clone(),
         servers: plan.wins_servers().collect(),
-        held: NameHolders::default(),
+        held: HoldersOfNames::default(),
         truth: NameTruth::new(plan),
         asked: BTreeMap::new(),
     }))

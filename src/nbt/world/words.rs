@@ -34,6 +34,8 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         broadcast_timeout: Interval, "Wait after a broadcast (BcastQueryTimeout).";
         broadcast_tries: Number(1, 255), "Broadcasts of one request (BcastNameQueryCount).";
         answers_twice: Switch, "Whether a broadcast is answered twice, as nmbd does.";
+        trusts_broadcast_answers: Switch, "A 1C found by broadcast gets broadcasts only (Q233517).";
+        sends_to_one_member: Switch, "A datagram to a group goes to one member (Q136458).";
         cache_life: Duration, "Life of a cached answer (CacheTimeout).";
         cache_capacity: Number(0, 65_535), "Names in the cache.";
         initial_refresh: Interval, "Refresh timeout before a server has granted one.";

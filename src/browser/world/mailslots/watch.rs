@@ -1,0 +1,74 @@
+//! What became of the datagrams that steps sent.
+
+use crate::base::SimTime;
+use crate::browser::datagram::{DatagramDiscarded, DatagramNotSent};
+use crate::measure::definition::measures;
+use crate::measure::{Heading, Readings, Watcher};
+use crate::sim::{Happening, HostId, News};
+use crate::wire::NetbiosName;
+use std::collections::BTreeMap;
+
+measures! {
+    RECEIVED = "datagrams.received", "1", Neither, Nothing,
+        "Messages of `send_datagram` that reached a mailslot: one for each receiver and copy.";
+    NOT_SENT = "datagrams.not_sent", "1", Less, Nothing,
+        "Messages of `send_datagram` that never left: the name was not found, or too many waited.";
+    DISCARDED = "datagrams.discarded", "1", Less, Nothing,
+        "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
+}
+
+/// What a host tells of a datagram.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum DatagramNews {
+    Received { from: NetbiosName, to: NetbiosName, bytes: usize },
+    NotSent(NetbiosName, DatagramNotSent),
+    Discarded(DatagramDiscarded),
+}
+
+impl News for DatagramNews {}
+
+#[derive(Default)]
+pub(super) struct DatagramWatch {
+    /// By receiver: sender and destination of each message.
+    received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
+    not_sent: usize,
+    discarded: usize,
+}
+
+/// A destination as people write it.
+pub(super) fn in_words(to: NetbiosName) -> String {
+    if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
+}
+
+impl DatagramWatch {
+    /// Sender and destination of all that a host has received.
+    pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
+        self.received.get(&host).map_or(&[], Vec::as_slice)
+    }
+}
+
+impl Watcher for DatagramWatch {
+    fn happened(&mut self, happening: &Happening<'_>) -> Option<String> {
+        Some(match *happening.what.news()? {
+            DatagramNews::Received { from, to, bytes } => {
+                self.received.entry(happening.host).or_default().push((from, to));
+                format!("receives {bytes} bytes that {} sent to {}", from.text(), in_words(to))
+            }
+            DatagramNews::NotSent(to, why) => {
+                self.not_sent += 1;
+                format!("cannot send its datagram to {}: {why}", in_words(to))
+            }
+            DatagramNews::Discarded(why) => {
+                self.discarded += 1;
+                format!("throws away what it has received: {why}")
+            }
+        })
+    }
+
+    fn end(&mut self, _: SimTime, out: &mut Readings) {
+        let received = self.received.values().map(Vec::len).sum();
+        let counts =
+            [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];
+        out.under(Heading::Clients).extend(counts.map(|(measure, n)| measure.count(&[], n as f64)));
+    }
+}
