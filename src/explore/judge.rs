@@ -177,8 +177,16 @@ impl Judge {
             if let Follow::Signal(signal) = &mut expectation.follow {
                 signal.set_first(match &expectation.plan.condition.how {
                     How::Level(level) => (level.now)(view),
-                    // It is true of none before they have told anything, which may be enough.
-                    How::Each(each) => Some(each.at_least.is_never()),
+                    How::Each(each) => {
+                        expectation.members =
+                            each.hosts.iter().map(|&host| (each.holds)(host, view)).collect();
+                        expectation.good =
+                            expectation.members.iter().filter(|&&holds| holds).count();
+                        Some(
+                            each.at_least
+                                .is_reached(expectation.good as u64, each.hosts.len() as u64),
+                        )
+                    }
                     _ => None,
                 });
             }
