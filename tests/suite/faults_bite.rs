@@ -75,7 +75,7 @@ fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
     for fault in [
         "at = \"19min\"\ndisk_slow = { disk = \"quorum\", factor = 500 }",
         "at = \"19min\"\ndirty_volume = \"quorum\"",
-        "at = \"00:20:02.4\"\nbus_reset = \"mars\"",
+        "at = \"00:20:00.9\"\nbus_reset = \"mars\"",
     ] {
         let [calm, hit] = move_of_the_quorum(fault);
         assert!(hit > calm + 0.1, "{fault}: {hit} s, {calm} s without");
