@@ -5,6 +5,7 @@
 
 mod service;
 mod watch;
+mod witness;
 mod words;
 
 pub(super) use service::addressees;
@@ -15,6 +16,7 @@ use crate::scenario::{Plan, RawWorld, Setup, Watching};
 use crate::wire::NameError;
 use service::MailslotProgram;
 use watch::DatagramWatch;
+use witness::DatagramWitness;
 use words::PlannedDatagram;
 
 /// What datagrams to names bring.
@@ -25,6 +27,7 @@ pub static MAILSLOTS: Protocol = Protocol {
     setup: Some(&MailslotSetup),
     checks: &[words::check],
     watching: Watching {
+        witness: |plan| MailslotSetup.is_in(plan).then(|| Box::new(DatagramWitness) as _),
         watcher: |plan| MailslotSetup.is_in(plan).then(|| Box::<DatagramWatch>::default() as _),
         measures: &[(Heading::Clients, watch::MEASURES)],
         ranks: &[("datagrams.", Rank::First(25))],

@@ -25,6 +25,21 @@ pub(super) enum DatagramNews {
     Discarded(DatagramDiscarded),
 }
 
+impl DatagramNews {
+    /// What the host does, in words.
+    pub(super) fn says(self) -> String {
+        match self {
+            DatagramNews::Received { from, to, bytes } => {
+                format!("receives {bytes} bytes that {} sent to {}", from.text(), in_words(to))
+            }
+            DatagramNews::NotSent(to, why) => {
+                format!("cannot send its datagram to {}: {why}", in_words(to))
+            }
+            DatagramNews::Discarded(why) => format!("throws away what it has received: {why}"),
+        }
+    }
+}
+
 impl News for DatagramNews {}
 
 #[derive(Default)]
@@ -49,20 +64,15 @@ impl DatagramWatch {
 
 impl Watcher for DatagramWatch {
     fn happened(&mut self, happening: &Happening<'_>) -> Option<String> {
-        Some(match *happening.what.news()? {
-            DatagramNews::Received { from, to, bytes } => {
-                self.received.entry(happening.host).or_default().push((from, to));
-                format!("receives {bytes} bytes that {} sent to {}", from.text(), in_words(to))
+        let news: &DatagramNews = happening.what.news()?;
+        match *news {
+            DatagramNews::Received { from, to, .. } => {
+                self.received.entry(happening.host).or_default().push((from, to))
             }
-            DatagramNews::NotSent(to, why) => {
-                self.not_sent += 1;
-                format!("cannot send its datagram to {}: {why}", in_words(to))
-            }
-            DatagramNews::Discarded(why) => {
-                self.discarded += 1;
-                format!("throws away what it has received: {why}")
-            }
-        })
+            DatagramNews::NotSent(..) => self.not_sent += 1,
+            DatagramNews::Discarded(_) => self.discarded += 1,
+        }
+        Some(news.says())
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
