@@ -783,3 +783,25 @@ fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     assert!(desk.has_address(host(8)), "nobody answered for the old address");
     assert_eq!(bench.stored_maximum(A), 8);
 }
+
+/// Old memory in the second word, a start without padding, tombstones without addresses, "up to version 0".
+#[test]
+fn what_captured_partners_send_is_taken_and_answered_in_kind() {
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A), partner(B)]);
+    let bare =
+        |text, version, addresses| ReplicaRecord { addresses, ..tombstone(text, version, 1) };
+    let records = [
+        bare("GATE#20", 1, ReplicaAddresses::Multihomed(Vec::new())),
+        bare("CORP#1C", 2, ReplicaAddresses::SpecialGroup(Vec::new())),
+    ];
+    bench.feed(A, A, &records);
+    let stream = bench.connect_from(B);
+    let start = Message::start_request(PEER_HANDLE, VERSION_MINOR_W2K);
+    bench.say(stream, &Message { reserved: 0xA1B2_78C3, padding: Vec::new(), ..start });
+    let ReplicationBody::StartResponse(start) = bench.heard_one(stream).body else { panic!() };
+    let conn = Conn { stream, handle: start.sender_handle };
+    let passed_on = records.map(|record| ReplicaRecord { replica: true, ..record });
+    assert_eq!(records_of(&mut bench, conn, OwnerRecord::new(A, 1, 0)), passed_on);
+    bench.say(stream, &Message::records_request(conn.handle, OwnerRecord::new(A, 3, 0)));
+    assert_eq!(bench.heard_one(stream).padding.len(), 48);
+}
