@@ -137,7 +137,7 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
 /// all master browsers (Q140064, Q194203).
 fn is_always_group(name: &NetbiosName) -> bool {
     matches!(name.suffix(), Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS)
-        || *name == crate::nbt::MSBROWSE
+        || *name == NetbiosName::MSBROWSE
 }
 
 /// Whether an answer gives an address, or is that of a group without a list.

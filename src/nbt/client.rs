@@ -2,7 +2,7 @@
 
 use super::cache::Cache;
 use super::errands::Errands;
-use super::identity::{Identity, MSBROWSE, StartupName};
+use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::query::{Query, QueryOwner};
 use super::servers::{ServerChoice, at_least, tries_of};
@@ -228,7 +228,7 @@ impl NbtClient {
     /// By which procedure a name is looked up.
     pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
         let stays_local = self.config.profile.master_names_by_broadcast
-            && (name.suffix() == Suffix::LOCAL_MASTER || *name == MSBROWSE);
+            && (name.suffix() == Suffix::LOCAL_MASTER || *name == NetbiosName::MSBROWSE);
         match self.node_type() {
             NodeType::M | NodeType::H if stays_local => NodeType::B,
             usual => usual,

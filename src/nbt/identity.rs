@@ -101,9 +101,6 @@ pub struct Identity {
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
-/// The group of all local master browsers (Q188305).
-pub const MSBROWSE: NetbiosName = NetbiosName::from_bytes(*b"\x01\x02__MSBROWSE__\x02\x01");
-
 impl Identity {
     /// A host without user and further names.
     ///
@@ -152,7 +149,7 @@ impl Identity {
             ),
         }
         if self.local_master {
-            start(&[domain(Suffix::LOCAL_MASTER, Unique), (MSBROWSE, Group)], false);
+            start(&[domain(Suffix::LOCAL_MASTER, Unique), (NetbiosName::MSBROWSE, Group)], false);
         }
         for &extra in &self.extra {
             start(&[extra], false);

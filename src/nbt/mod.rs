@@ -36,7 +36,7 @@ pub(crate) mod world;
 pub use cache::ADDRESSES_MAX;
 pub use choice::{OwnSubnet, choose_address};
 pub use client::{NAMES_MAX, NbtClient};
-pub use identity::{Identity, MSBROWSE, NamedService, Role, StartupName};
+pub use identity::{Identity, NamedService, Role, StartupName};
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsFlaw};
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::QUERIES_MAX;

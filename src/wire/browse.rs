@@ -13,6 +13,7 @@ mod server_type;
 
 pub use codec::peek_frame;
 pub use criteria::Criteria;
+pub(super) use names::before_nul;
 pub use names::{BackupNames, PaddedName, name_of};
 pub use server_type::ServerType;
 

@@ -14,6 +14,8 @@ mod name;
 pub mod name_calls;
 pub mod name_service;
 pub mod replication;
+pub mod session;
+pub mod smb;
 mod written_name;
 
 pub use address::is_a_host;

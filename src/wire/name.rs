@@ -101,6 +101,9 @@ impl NetbiosName {
     /// `*<1B>`: asks a name server for the holders of all 1B names, as Samba's domain masters do.
     pub const ALL_DOMAIN_MASTERS: NetbiosName = NetbiosName::ANY.with_suffix(Suffix::DOMAIN_MASTER);
 
+    /// The group of all local master browsers (Q188305).
+    pub const MSBROWSE: NetbiosName = NetbiosName(*b"\x01\x02__MSBROWSE__\x02\x01");
+
     /// The name with exactly these bytes.
     pub const fn from_bytes(bytes: [u8; 16]) -> NetbiosName {
         NetbiosName(bytes)

@@ -20,7 +20,7 @@ pub fn name_of(text: &[u8], suffix: Suffix) -> NetbiosName {
 }
 
 /// What stands before the first NUL; all, if there is none.
-pub(super) fn before_nul(bytes: &[u8]) -> &[u8] {
+pub(in crate::wire) fn before_nul(bytes: &[u8]) -> &[u8] {
     &bytes[..bytes.iter().position(|&b| b == 0).unwrap_or(bytes.len())]
 }
 
