@@ -25,6 +25,7 @@ pub use io::{
 
 use crate::base::{Machine, Now, Outbox, SimTime};
 use crate::wire::ScopeId;
+use crate::wire::datagram::DatagramFlags;
 use fragments::Reassembly;
 use sending::DatagramSender;
 use std::net::Ipv4Addr;
@@ -46,6 +47,16 @@ impl DatagramService {
     ) -> DatagramService {
         let sender = DatagramSender::new(profile, address, scope, first_id);
         DatagramService { sender, fragments: Reassembly::default() }
+    }
+
+    /// The adapter's address.
+    pub fn address(&self) -> Ipv4Addr {
+        self.sender.address
+    }
+
+    /// What its datagrams say of their sender from now on.
+    pub fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
+        (self.sender.profile.flags, self.sender.scope) = (flags, scope);
     }
 
     /// The adapter has another address; what waits leaves from it.

@@ -16,7 +16,7 @@ const PART_MAX: usize = 576 - 20 - 8 - HEADER_LEN;
 /// The half of the service that sends.
 #[derive(Clone, Debug)]
 pub(super) struct DatagramSender {
-    profile: DatagramProfile,
+    pub(super) profile: DatagramProfile,
     pub(super) address: Ipv4Addr,
     pub(super) scope: ScopeId,
     next_id: u16,

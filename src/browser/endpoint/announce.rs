@@ -1,0 +1,204 @@
+//! What a host says of itself, and a master of its domain (MS-BRWS 3.2.6, 3.3.6).
+//!
+//! Each frame names the time until the next, so that receivers' patience grows with the back-off. A change of
+//! role is announced at once and moves the back-off on; nothing but a new start sets it back (seen).
+
+use super::state::BrowserTimer;
+use super::turn::BrowserTurn;
+use crate::base::{DurationRange, SimDuration};
+use crate::browser::io::{BrowserRole, ListKind};
+use crate::browser::profile::{DomainRole, MaintainServerList};
+use crate::wire::browse::{BrowseFrame, PaddedName, SIGNATURE, ServerAnnouncement, ServerType};
+use crate::wire::{NetbiosName, Suffix};
+
+const DOMAIN_PERIOD: SimDuration = SimDuration::from_mins(15);
+/// The version in domain announcements of the NT family.
+const DOMAIN_VERSION: [u8; 2] = [3, 10];
+/// 1193 hours.
+const UPTIME_WRAP: SimDuration = SimDuration::from_millis(1 << 32);
+/// Between two frames of that storm. Chosen: Q136935 gives no rate.
+const STORM_GAP: SimDuration = SimDuration::from_millis(100);
+/// A roll call sets nmbd back to the period behind so many (measured: 240 s).
+const NMBD_FALLS_BACK_TO: u8 = 3;
+
+/// The period that the `count`th announcement names.
+fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
+    let early = first.get(usize::from(count.saturating_sub(1)));
+    early.map_or(steady, |&minutes| SimDuration::from_mins(minutes.into()).min(steady))
+}
+
+impl BrowserTurn<'_> {
+    fn server_type(&self) -> ServerType {
+        let (role, nmbd) = (self.own.role, self.profile.nmbd);
+        let is_controller = self.host.role >= DomainRole::BackupController && !nmbd;
+        let can_be_drafted = match nmbd {
+            true => role == BrowserRole::Potential,
+            false => {
+                self.is_browser() && self.profile.maintain_server_list == MaintainServerList::Auto
+            }
+        };
+        let bits = [
+            (can_be_drafted, ServerType::POTENTIAL_BROWSER),
+            (role == BrowserRole::Backup, ServerType::BACKUP_BROWSER),
+            (role == BrowserRole::Master, ServerType::MASTER_BROWSER),
+            (self.is_primary() && nmbd, ServerType::DOMAIN_MASTER),
+            (is_controller, if self.is_primary() { ServerType::PDC } else { ServerType::BDC }),
+        ];
+        let plain = self.profile.server_type;
+        let plain = if is_controller { plain.without(ServerType::NT_SERVER) } else { plain };
+        bits.iter().filter(|bit| bit.0).fold(plain, |all, bit| all | bit.1)
+    }
+
+    fn announcement<'c>(&self, period: SimDuration, comment: &'c [u8]) -> ServerAnnouncement<'c> {
+        ServerAnnouncement {
+            update_count: if self.profile.nt_family { 0 } else { self.own.update_count },
+            period_ms: u32::try_from(period.nanos() / 1_000_000).unwrap_or(u32::MAX),
+            name: PaddedName::new(self.host.name.base()),
+            os_version: self.profile.os_version,
+            server_type: self.server_type(),
+            browser_version: self.profile.browser_version,
+            signature: SIGNATURE,
+            comment,
+        }
+    }
+
+    fn own_period(&self) -> SimDuration {
+        period(&self.profile.first_periods, self.own.announced[0], self.profile.announce)
+    }
+
+    /// The next announcement of the back-off.
+    pub fn announce(&mut self) {
+        self.own.announced[0] = self.own.announced[0].saturating_add(1);
+        let period = self.own_period();
+        let high = self.profile.announce_delta.min(period / 2);
+        let early = self.within(DurationRange { low: SimDuration::ZERO, high });
+        self.set(BrowserTimer::Announce, period - early);
+        self.announce_again();
+        if self.profile.nmbd && self.is_master() {
+            self.announce_domain_again();
+        }
+        self.own.update_count = self.own.update_count.wrapping_add(1);
+    }
+
+    /// One out of turn.
+    pub fn announce_again(&mut self) {
+        let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+        if self.is_master() {
+            self.broadcast(
+                self.group(Suffix::BROWSER_ELECTIONS),
+                BrowseFrame::LocalMasterAnnouncement(said),
+            );
+        } else if !self.profile.hidden {
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(said));
+        }
+        if self.profile.lm_announce && !self.profile.hidden {
+            let ServerAnnouncement { server_type, os_version, comment, .. } = said;
+            let (period_s, name) =
+                (u16::try_from(said.period_ms / 1000).unwrap_or(u16::MAX), said.name.text());
+            let frame = BrowseFrame::LanManAnnouncement {
+                server_type,
+                os_version,
+                period_s,
+                name,
+                comment,
+            };
+            self.broadcast(self.host.domain, frame);
+        }
+        self.list_itself();
+    }
+
+    pub fn list_itself(&mut self) {
+        if (self.is_master() || self.profile.nmbd) && !self.profile.hidden {
+            let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
+            self.list(ListKind::Servers, &said);
+        }
+    }
+
+    /// Type 0: the server leaves (MS-BRWS 3.2.7; measured).
+    pub fn announce_farewell(&mut self) {
+        let said = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
+        let said = ServerAnnouncement { server_type: ServerType::NONE, ..said };
+        if self.is_master() && self.profile.nmbd {
+            self.broadcast(
+                self.group(Suffix::BROWSER_ELECTIONS),
+                BrowseFrame::LocalMasterAnnouncement(said),
+            );
+        }
+        if !self.profile.hidden {
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(said));
+        }
+    }
+
+    fn domain_period(&self) -> SimDuration {
+        match self.profile.nmbd {
+            true => self.own_period(),
+            false => {
+                period(&self.profile.first_domain_periods, self.own.announced[1], DOMAIN_PERIOD)
+            }
+        }
+    }
+
+    pub fn announce_domain(&mut self) {
+        self.own.announced[1] = self.own.announced[1].saturating_add(1);
+        self.set(BrowserTimer::AnnounceDomain, self.domain_period());
+        self.announce_domain_again();
+    }
+
+    fn announce_domain_again(&mut self) {
+        let (master, make) =
+            (self.host.name, ServerType::NT | ServerType::WFW | ServerType::WINDOWS_95);
+        let mut said = self.announcement(self.domain_period(), master.base());
+        said.name = PaddedName::new(self.host.domain.base());
+        said.server_type =
+            ServerType(self.profile.server_type.0 & make.0) | ServerType::DOMAIN_ENUM;
+        if self.profile.nt_family {
+            said.os_version = DOMAIN_VERSION;
+        }
+        if !self.profile.nmbd {
+            (said.browser_version, said.signature) = ([0; 2], 0);
+        }
+        self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(said));
+        self.list(ListKind::Domains, &said);
+    }
+
+    pub fn ask_for_announcements(&mut self, of: NetbiosName) {
+        let (name, nmbd) = (self.host.name, self.profile.nmbd);
+        self.broadcast(
+            of,
+            BrowseFrame::AnnouncementRequest {
+                unused: nmbd.into(),
+                name: name.base(),
+                nul_first: nmbd,
+            },
+        );
+    }
+
+    /// Somebody wants those who hold a name to announce themselves.
+    pub fn asked_to_announce(&mut self, to: NetbiosName) {
+        if to == NetbiosName::MSBROWSE {
+            if !self.profile.nmbd {
+                self.announce_domain_again();
+            }
+        } else if self.profile.nmbd {
+            self.own.announced[0] = self.own.announced[0].min(NMBD_FALLS_BACK_TO);
+            self.set(BrowserTimer::Announce, SimDuration::ZERO);
+        } else if self.is_master() {
+            self.announce_again();
+        } else if !self.is_set(BrowserTimer::RollCall) {
+            let delay = self.within(self.profile.roll_call_delay);
+            self.set(BrowserTimer::RollCall, delay);
+        }
+    }
+
+    /// Q136935: announces itself while the count of milliseconds has just run over, and waits for the next time.
+    pub fn storm(&mut self) {
+        let uptime = self.clock.since(self.host.booted);
+        let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);
+        if uptime >= UPTIME_WRAP && since_wrap < self.profile.wrap_storm {
+            self.announce_again();
+            self.set(BrowserTimer::Storm, STORM_GAP);
+        } else if !self.profile.wrap_storm.is_zero() {
+            self.set(BrowserTimer::Storm, UPTIME_WRAP - since_wrap);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! A user opens a domain (MS-BRWS 3.1): the master is asked for its backups, and one of three of them for the
+//! list. A client that gets no answer forces an election; one of Samba only looks 1D up (measured).
+
+use super::state::{Errand, FetchFor, OpenBrowse};
+use super::turn::BrowserTurn;
+use crate::browser::datagram::DatagramRoute;
+use crate::browser::fetch::{FetchFailure, FetchedList, ListQuestion};
+use crate::browser::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause};
+use crate::browser::list::BrowseEntry;
+use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, name_of};
+use crate::wire::{NetbiosName, Suffix};
+
+const TRIES: u8 = 3;
+const BROWSERS_ASKED_FOR: u8 = 4;
+const BROWSERS_KEPT: usize = 3;
+/// Requests in hand. Chosen.
+const BROWSES_MAX: usize = 64;
+/// What a server is called whose name is not known (Q161431).
+const ANY_SERVER: NetbiosName = NetbiosName::from_bytes(*b"*SMBSERVER     \0");
+
+fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {
+    vec![ListQuestion { types: ServerType::ALL, domain: Some(domain) }]
+}
+
+impl BrowserTurn<'_> {
+    pub fn browse(&mut self, request: u32, domain: NetbiosName) {
+        if !self.own.is_started || self.own.browses.len() >= BROWSES_MAX {
+            return self
+                .out
+                .push(BrowserOutput::Browsed { request, servers: Err(BrowseFailure::NotReady) });
+        }
+        self.go_on(OpenBrowse {
+            request,
+            domain,
+            tries: 0,
+            token: 0,
+            until: None,
+            failure: BrowseFailure::NoMaster,
+        });
+    }
+
+    fn show(&mut self, browse: &OpenBrowse, servers: Result<FetchedList, BrowseFailure>) {
+        self.out.push(BrowserOutput::Browsed { request: browse.request, servers });
+    }
+
+    /// Tries the next thing that may bring a list.
+    fn go_on(&mut self, mut browse: OpenBrowse) {
+        let (why, domain) = (FetchFor::User(browse.request), browse.domain);
+        if domain == self.host.domain
+            && self.own.role >= BrowserRole::Backup
+            && !self.servers().entries().is_empty()
+        {
+            let own = self.servers().entries().iter().map(BrowseEntry::said).collect();
+            return self.show(&browse, Ok(own));
+        }
+        let known = Vec::from_iter(
+            self.own.browsers.iter().filter(|known| known.0 == domain).map(|known| known.1),
+        );
+        if !known.is_empty() {
+            let drawn = self.draw(|chance| chance.below(known.len() as u64));
+            self.fetch_by_name(why, known[drawn as usize], servers_of(domain));
+        } else if browse.tries > 0 {
+            return self.show(&browse, Err(browse.failure));
+        } else if self.profile.nmbd {
+            browse.tries = 1;
+            self.resolve(
+                domain.with_suffix(Suffix::LOCAL_MASTER),
+                Errand::Address(why, ANY_SERVER, servers_of(domain)),
+            );
+        } else {
+            return self.ask_for_backups(browse);
+        }
+        self.own.browses.push(OpenBrowse { until: None, ..browse });
+    }
+
+    fn ask_for_backups(&mut self, mut browse: OpenBrowse) {
+        if browse.tries == 0 || !self.profile.repeats_token {
+            self.own.token = self.own.token.wrapping_add(1);
+            browse.token = self.own.token;
+        }
+        let frame =
+            BrowseFrame::GetBackupListRequest { count: BROWSERS_ASKED_FOR, token: browse.token };
+        self.broadcast(browse.domain.with_suffix(Suffix::LOCAL_MASTER), frame);
+        if self.profile.knows_domain_master
+            && (browse.domain != self.host.domain || self.profile.asks_own_domain_master)
+        {
+            self.send(
+                browse.domain.with_suffix(Suffix::DOMAIN_MASTER),
+                DatagramRoute::Resolve,
+                frame,
+            );
+        }
+        let until = Some(self.now.time + self.profile.backup_list_wait);
+        self.own.browses.push(OpenBrowse { until, tries: browse.tries + 1, ..browse });
+    }
+
+    fn take_browse(&mut self, is_it: impl Fn(&OpenBrowse) -> bool) -> Option<OpenBrowse> {
+        let place = self.own.browses.iter().position(is_it)?;
+        Some(self.own.browses.remove(place))
+    }
+
+    pub fn browses_due(&mut self) {
+        let now = self.now.time;
+        while let Some(browse) =
+            self.take_browse(|open| open.until.is_some_and(|until| until <= now))
+        {
+            if browse.tries < TRIES {
+                self.ask_for_backups(browse);
+            } else {
+                self.force_election(browse.domain, ElectionCause::ClientUnanswered);
+                self.show(&browse, Err(BrowseFailure::NoMaster));
+            }
+        }
+    }
+
+    pub fn heard_backups(&mut self, token: u32, names: BackupNames<'_>) {
+        let Some(browse) = self.take_browse(|open| open.until.is_some() && open.token == token)
+        else {
+            return;
+        };
+        let mut names = Vec::from_iter(names.iter().map(|name| name_of(name, Suffix::WORKSTATION)));
+        names.retain(|&name| name != self.host.name);
+        self.draw(|chance| chance.shuffle(&mut names));
+        self.own.browsers.retain(|known| known.0 != browse.domain);
+        self.own
+            .browsers
+            .extend(names.iter().take(BROWSERS_KEPT).map(|&name| (browse.domain, name)));
+        self.go_on(browse);
+    }
+
+    pub fn user_fetched(
+        &mut self,
+        request: u32,
+        server: NetbiosName,
+        lists: Result<Vec<FetchedList>, FetchFailure>,
+    ) {
+        let Some(browse) = self.take_browse(|open| open.until.is_none() && open.request == request)
+        else {
+            return;
+        };
+        match lists {
+            Ok(mut lists) => self.show(&browse, Ok(lists.pop().unwrap_or_default())),
+            Err(FetchFailure::NameNotFound) if server == ANY_SERVER => self.go_on(browse),
+            Err(why) => {
+                self.own.browsers.retain(|&known| known != (browse.domain, server));
+                self.go_on(OpenBrowse { failure: BrowseFailure::Browser(server, why), ..browse });
+            }
+        }
+    }
+
+    /// The network goes away under those who wait.
+    pub fn end_browses(&mut self) {
+        for browse in std::mem::take(&mut self.own.browses) {
+            self.show(&browse, Err(BrowseFailure::NotReady));
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Elections, and the search for a master that comes before them (MS-BRWS 3.3.5.8, 3.3.6).
+//!
+//! Whoever hears a weaker frame stands, after a delay that is the shorter the better its role; whoever hears a
+//! stronger one is out. Four frames without an answer win.
+
+use super::state::{BrowserTimer, Candidacy};
+use super::turn::BrowserTurn;
+use crate::base::SimDuration;
+use crate::browser::io::{BrowserObservation, BrowserRole, ElectionCause};
+use crate::browser::profile::MaintainServerList;
+use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, name_of};
+use crate::wire::{NetbiosName, Suffix};
+use std::cmp::Reverse;
+
+const VERSION: u8 = 1;
+const FRAMES_TO_WIN: u8 = 4;
+/// Who has sent more has a rival that does not hear it, and gives up.
+const FRAMES_MAX: u8 = 30;
+const SECOND: SimDuration = SimDuration::from_secs(1);
+/// How long a loser does not listen. Chosen: weaker frames that were on their way must not draw it in again.
+const REST: SimDuration = SECOND;
+/// The silence after which frames belong to another election. Chosen: more than a rest and the longest delay.
+const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
+
+impl BrowserTurn<'_> {
+    pub fn criteria(&self) -> Criteria {
+        let (profile, nmbd) = (self.profile, self.own.nmbd.as_deref());
+        let keeps_list = profile.maintain_server_list == MaintainServerList::Yes;
+        let bits = [
+            (self.is_primary(), Criteria::PDC),
+            (profile.nt_family, Criteria::WINS_CLIENT),
+            (self.is_preferred(), Criteria::PREFERRED_MASTER),
+            (self.is_master() || self.own.election.claims.is_some(), Criteria::RUNNING_MASTER),
+            // A PDC that starts has neither of the last two (Q234870).
+            (
+                nmbd.is_some() || keeps_list && self.own.role >= BrowserRole::Backup,
+                Criteria::MAINTAINS_LIST,
+            ),
+            (
+                nmbd.map_or(self.own.role == BrowserRole::Backup, |nmbd| nmbd.has_won),
+                Criteria::RUNNING_BACKUP,
+            ),
+        ];
+        let roles = bits.iter().filter(|bit| bit.0).fold(0, |all, bit| all | bit.1);
+        Criteria::new(profile.os_level, profile.browser_version, roles)
+    }
+
+    /// Version, criteria, uptime, and the lower name.
+    pub fn beats(&self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
+        let name = name_of(rival.name, Suffix::WORKSTATION);
+        (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
+            > (rival.version, rival.criteria, rival.uptime_ms, Reverse(name))
+    }
+
+    pub fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
+        let name = self.host.name;
+        let frame =
+            ElectionRequest { version: VERSION, criteria, uptime_ms, unused: 0, name: name.base() };
+        self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));
+    }
+
+    /// Its uptime at the first frame of this election: all of a candidate's frames say the same (seen), and all
+    /// candidates compare the same moment.
+    fn round_uptime(&mut self) -> u32 {
+        let (uptime, over) = &mut self.own.election.round;
+        if self.clock >= *over {
+            *uptime = (self.clock.since(self.host.booted).nanos() / 1_000_000) as u32;
+        }
+        *over = self.clock + ROUND_GAP;
+        *uptime
+    }
+
+    /// Whether an election has not come to its end yet, as far as it knows.
+    pub fn is_electing(&self) -> bool {
+        let election = &self.own.election;
+        election.candidacy != Candidacy::Idle
+            || election.claims.is_some()
+            || self.clock < election.round.1
+    }
+
+    fn role_delay(&mut self) -> SimDuration {
+        let leads = self.is_master() || self.is_primary() || self.own.election.claims.is_some();
+        self.within(match self.own.role {
+            _ if leads => self.profile.master_delay,
+            BrowserRole::Backup => self.profile.backup_delay,
+            _ => self.profile.potential_delay,
+        })
+    }
+
+    /// Makes the browsers of a domain elect, by a frame that cannot win.
+    pub fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
+        self.observe(BrowserObservation::Election(cause));
+        let own = self.host.name;
+        let name = if self.profile.nmbd { &[] } else { own.base() };
+        let frame = ElectionRequest { name, ..ElectionRequest::default() };
+        self.broadcast(
+            domain.with_suffix(Suffix::BROWSER_ELECTIONS),
+            BrowseFrame::RequestElection(frame),
+        );
+        if domain == self.host.domain {
+            self.heard_candidate(&frame);
+        }
+    }
+
+    /// Stands, unless an election is under way.
+    pub fn call_election(&mut self, cause: ElectionCause) {
+        if self.own.election.candidacy != Candidacy::Idle {
+            return;
+        }
+        self.observe(BrowserObservation::Election(cause));
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.needs_election = true;
+            return;
+        }
+        self.stand();
+        if self.profile.opens_with_empty_frame {
+            self.send_candidacy(Criteria(0), 0);
+        } else if self.profile.elects_by_seconds {
+            self.election_timer();
+        }
+    }
+
+    fn stand(&mut self) {
+        if self.own.election.candidacy == Candidacy::Idle {
+            self.own.election.frames = 0;
+        }
+        self.own.election.candidacy = Candidacy::Running(0);
+        self.end_search();
+        let delay = self.role_delay();
+        self.set(BrowserTimer::Election, delay);
+    }
+
+    pub fn heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
+        if !self.is_browser() || self.own.election.candidacy == Candidacy::Resting {
+            return;
+        }
+        if self.profile.nmbd {
+            return self.nmbd_heard_candidate(rival);
+        }
+        let uptime = self.round_uptime();
+        match self.own.election.candidacy {
+            _ if !self.beats(uptime, rival) => self.lose(),
+            // Its answer is on its way, or the frame is no rival's: impatient clients must not put it off for ever.
+            Candidacy::Running(sent) if sent == 0 || rival.version == 0 => {}
+            _ => self.stand(),
+        }
+    }
+
+    fn lose(&mut self) {
+        (self.own.election.candidacy, self.own.election.won_last) = (Candidacy::Resting, false);
+        self.set(BrowserTimer::Election, REST);
+        self.end_search();
+        self.step_down();
+    }
+
+    pub fn election_timer(&mut self) {
+        let Candidacy::Running(sent) = std::mem::take(&mut self.own.election.candidacy) else {
+            return;
+        };
+        if sent == FRAMES_TO_WIN {
+            return self.win();
+        }
+        if self.own.election.frames == FRAMES_MAX {
+            return self.lose();
+        }
+        let uptime = self.round_uptime();
+        self.send_candidacy(self.criteria(), uptime);
+        self.own.election.frames += 1;
+        self.own.election.candidacy = Candidacy::Running(sent + 1);
+        let wait = match self.profile {
+            profile if profile.elects_by_seconds => SECOND,
+            _ if sent + 1 == FRAMES_TO_WIN => SimDuration::ZERO,
+            profile if profile.winner_slows_down && self.own.election.won_last => SECOND,
+            _ => self.role_delay(),
+        };
+        self.set(BrowserTimer::Election, wait);
+    }
+
+    /// Asks the holder of 1D to announce itself, once more; calls an election when that was often enough.
+    pub fn search(&mut self) {
+        if self.profile.nmbd {
+            return self.nmbd_search();
+        }
+        if self.own.election.searches >= self.profile.search_tries {
+            self.end_search();
+            return self.call_election(ElectionCause::NoMaster);
+        }
+        self.own.election.searches += 1;
+        self.ask_for_announcements(self.group(Suffix::LOCAL_MASTER));
+        self.set(BrowserTimer::Search, self.profile.search_wait);
+    }
+
+    pub fn end_search(&mut self) {
+        if std::mem::take(&mut self.own.election.searches) > 0 {
+            self.cancel(BrowserTimer::Search);
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! How lists travel: from the master to its backups, between local masters and the domain master, and from
+//! WINS to that (MS-BRWS 3.3.6, 3.4; Q120151, Q188001).
+//!
+//! On Windows a fetch replaces what the last one brought, so that a dead host lingers one period at each hop:
+//! 51 minutes on a subnet and 72 in a domain. nmbd only adds.
+
+use super::master::PERIODS_KEPT;
+use super::state::{BrowserTimer, Errand, FetchFor};
+use super::turn::BrowserTurn;
+use crate::base::SimDuration;
+use crate::browser::datagram::DatagramRoute;
+use crate::browser::fetch::{FetchFailure, FetchOrder, FetchedList, ListQuestion, ServerEntry};
+use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
+use crate::browser::list::{BrowseEntry, KnownFrom};
+use crate::browser::profile::MaintainServerList;
+use crate::wire::browse::{BrowseFrame, ServerType};
+use crate::wire::datagram::PORT;
+use crate::wire::name_calls::{FoundDomainMaster, NameCall};
+use crate::wire::{NetbiosName, Suffix};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// After a backup's fetch has failed, or it knew no master. Chosen.
+const RETRY: SimDuration = SimDuration::from_secs(30);
+/// Failures in a row at which a backup calls an election, logs 8021, and stops (MS-BRWS 3.3.6, event texts).
+const FAILURES_TO_ELECT: u8 = 2;
+const FAILURES_TO_LOG: u8 = 4;
+const FAILURES_TO_STOP: u8 = 5;
+/// When one that always keeps a list tries again after that (Q135404: the events come about every two hours).
+const RECOVERY: SimDuration = SimDuration::from_hours(2);
+/// A local master lets the domain master fetch first, or it would get its own dead back. The length is chosen.
+const HEAD_START: SimDuration = SimDuration::from_secs(2);
+/// nmbd calls a local master back no sooner (measured: 70 to 90 s, with the turns of its loop).
+const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(60);
+/// Local masters that may wait for the domain master at once. Chosen, against floods.
+const VISITS_MAX: usize = 1024;
+
+impl BrowserTurn<'_> {
+    /// What its role has it do each period.
+    pub fn exchange(&mut self) {
+        match self.own.role {
+            BrowserRole::Master => self.exchange_as_master(),
+            BrowserRole::Backup => self.ask_master(),
+            BrowserRole::Potential => self.drafted(self.host.name),
+            BrowserRole::NonBrowser => {}
+        }
+    }
+
+    fn exchange_as_master(&mut self) {
+        self.set(BrowserTimer::Exchange, self.profile.master_periodicity);
+        if self.is_primary() {
+            let request = self.begin(Errand::Domains);
+            self.call(NameCall::DomainMasters { request });
+        } else if self.profile.knows_domain_master {
+            self.resolve(self.group(Suffix::DOMAIN_MASTER), Errand::DomainMaster);
+        }
+    }
+
+    fn ask_master(&mut self) {
+        if let Some(master) = self.own.master {
+            self.set(BrowserTimer::Exchange, self.profile.backup_periodicity);
+            return self.fetch_by_name(
+                FetchFor::Backup,
+                master,
+                self.questions(FetchFor::Backup, master),
+            );
+        }
+        self.set(BrowserTimer::Exchange, RETRY);
+        if !self.is_set(BrowserTimer::Search) && !self.is_electing() {
+            self.search();
+        }
+    }
+
+    /// A backup learns who the master is.
+    pub fn heard_master(&mut self, master: NetbiosName) {
+        if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
+            self.own.failures = 0;
+            // A new master may have called the roll: its list is worth having when all have answered.
+            let has_list = !self.servers().entries().is_empty();
+            let wait = if has_list { self.profile.roll_call_delay.high } else { SimDuration::ZERO };
+            self.set(BrowserTimer::Exchange, wait);
+        }
+    }
+
+    /// The domain's 1B name, or its 1C name, is at these addresses.
+    pub fn found_controllers(&mut self, name: NetbiosName, addresses: &[Ipv4Addr]) {
+        if let Some((master, at)) =
+            self.own.domain_master.take().filter(|known| addresses == [known.1])
+        {
+            return self.found_domain_master(master, at);
+        }
+        if addresses.is_empty()
+            && name.suffix() == Suffix::DOMAIN_MASTER
+            && self.profile.asks_controllers
+        {
+            self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), Errand::DomainMaster);
+        }
+        for &address in addresses.iter().filter(|address| !address.is_broadcast()) {
+            let request = self.begin(Errand::DomainMaster);
+            self.call(NameCall::NodeStatus { request, name, address });
+        }
+    }
+
+    pub fn found_domain_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
+        let (own, route) = (self.host.name, DatagramRoute::Direct(SocketAddrV4::new(at, PORT)));
+        self.own.domain_master = Some((master, at));
+        self.send(master, route, BrowseFrame::MasterAnnouncement { name: own.base() });
+        let after = if self.profile.nmbd { SimDuration::ZERO } else { HEAD_START };
+        self.visit(after, FetchFor::Master, master, at);
+    }
+
+    /// A local master has made itself known.
+    pub fn heard_local_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
+        let is_deaf = self.host.was_promoted && self.profile.deaf_after_promotion;
+        if self.is_primary() && (self.is_master() || self.profile.nmbd) && !is_deaf {
+            let after = if self.profile.nmbd { NMBD_CALLS_BACK } else { SimDuration::ZERO };
+            self.visit(after, FetchFor::DomainMaster(at), master, at);
+        }
+    }
+
+    fn visit(&mut self, after: SimDuration, why: FetchFor, server: NetbiosName, at: Ipv4Addr) {
+        let visits = &mut self.own.visits;
+        if visits.len() + self.own.errands.len() < VISITS_MAX
+            && visits.iter().all(|visit| visit.1 != why)
+        {
+            visits.push((
+                if after.is_zero() { self.clock } else { self.now.time + after },
+                why,
+                server,
+                at,
+            ));
+            self.pay_visits();
+        }
+    }
+
+    pub fn pay_visits(&mut self) {
+        let due = Vec::from_iter(self.own.visits.extract_if(.., |visit| visit.0 <= self.clock));
+        for (_, why, server, at) in due {
+            self.fetch(why, server, at, self.questions(why, server));
+        }
+        self.own.timers[BrowserTimer::Visit as usize] =
+            self.own.visits.first().map(|visit| visit.0);
+    }
+
+    fn fetch_order(&self) -> [ListKind; 2] {
+        use ListKind::*;
+        if self.profile.nmbd { [Domains, Servers] } else { [Servers, Domains] }
+    }
+
+    fn questions(&self, why: FetchFor, server: NetbiosName) -> Vec<ListQuestion> {
+        let question = |kind| {
+            let types = match (kind, why) {
+                (ListKind::Servers, FetchFor::DomainMaster(_)) => ServerType::LOCAL_LIST_ONLY,
+                (ListKind::Domains, FetchFor::DomainMaster(_)) => {
+                    ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY
+                }
+                (ListKind::Servers, _) => ServerType::ALL,
+                (ListKind::Domains, _) => ServerType::DOMAIN_ENUM,
+            };
+            // nmbd names the server where the domain belongs (measured).
+            let domain = if self.profile.nmbd && kind == ListKind::Domains {
+                server
+            } else {
+                self.host.domain
+            };
+            ListQuestion { types, domain: Some(domain) }
+        };
+        self.fetch_order().map(question).into()
+    }
+
+    pub fn fetch_by_name(
+        &mut self,
+        why: FetchFor,
+        server: NetbiosName,
+        questions: Vec<ListQuestion>,
+    ) {
+        self.resolve(server.with_suffix(Suffix::SERVER), Errand::Address(why, server, questions));
+    }
+
+    pub fn fetch(
+        &mut self,
+        why: FetchFor,
+        server: NetbiosName,
+        address: Ipv4Addr,
+        questions: Vec<ListQuestion>,
+    ) {
+        let request = self.begin(Errand::Lists(why, server));
+        self.host.orders.push(FetchOrder {
+            request,
+            adapter: self.own.adapter,
+            server,
+            address,
+            questions,
+        });
+    }
+
+    pub fn fetched(
+        &mut self,
+        why: FetchFor,
+        server: NetbiosName,
+        lists: Result<Vec<FetchedList>, FetchFailure>,
+    ) {
+        let from = match why {
+            FetchFor::User(request) => return self.user_fetched(request, server, lists),
+            FetchFor::Backup if self.own.master != Some(server) => return,
+            FetchFor::Backup | FetchFor::Master => KnownFrom::Above,
+            FetchFor::DomainMaster(at) => KnownFrom::LocalMaster(at),
+        };
+        self.observe(BrowserObservation::Fetched(
+            server,
+            lists.as_ref().map(drop).map_err(|why| *why),
+        ));
+        match lists {
+            Ok(lists) => {
+                self.own.failures = 0;
+                for (kind, list) in self.fetch_order().into_iter().zip(lists) {
+                    self.merge(kind, list.iter(), from);
+                }
+            }
+            Err(_) if why == FetchFor::Backup => self.backup_failed(server),
+            Err(_) if why == FetchFor::Master => {
+                self.own.domain_master = None;
+                self.log(BrowserEvent::FetchFailed, Some(server));
+            }
+            Err(_) => {}
+        }
+    }
+
+    fn backup_failed(&mut self, master: NetbiosName) {
+        self.own.failures += 1;
+        self.set(BrowserTimer::Exchange, RETRY);
+        match self.own.failures {
+            FAILURES_TO_ELECT => self.call_election(ElectionCause::FetchFailed),
+            FAILURES_TO_LOG => self.log(BrowserEvent::FetchFailed, Some(master)),
+            FAILURES_TO_STOP => {
+                self.log(BrowserEvent::BackupStops, None);
+                self.take_role(BrowserRole::Potential);
+                self.announce();
+                if self.profile.maintain_server_list == MaintainServerList::Yes {
+                    self.set(BrowserTimer::Exchange, RECOVERY);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The domain master learns of all others from WINS (Q140064).
+    pub fn found_domains(&mut self, masters: &[FoundDomainMaster]) {
+        let entries = masters.iter().map(|found| ServerEntry {
+            name: found.domain.base(),
+            os_version: [0; 2],
+            server_type: ServerType::DOMAIN_ENUM,
+            comment: found.computer.base(),
+        });
+        // WINS knows this one at least: nothing at all is silence, and what it said before ages by itself.
+        if !masters.is_empty() {
+            self.merge(ListKind::Domains, entries, KnownFrom::Wins);
+        }
+    }
+
+    fn merge<'e>(
+        &mut self,
+        kind: ListKind,
+        said: impl Iterator<Item = ServerEntry<'e>>,
+        from: KnownFrom,
+    ) {
+        let profile = self.profile;
+        let expires =
+            self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
+        let entries = said.map(|said| BrowseEntry::new(said, from, expires)).collect();
+        self.change(kind, |list| {
+            list.merge(entries, (!profile.nmbd).then_some(from), profile.entries_max)
+        });
+    }
+}

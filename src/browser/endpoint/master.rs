@@ -1,0 +1,131 @@
+//! What a master does on its subnet: it collects announcements, keeps enough backups, and names them to
+//! clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
+
+use super::state::BrowserTimer;
+use super::turn::BrowserTurn;
+use crate::base::{SimDuration, SimTime};
+use crate::browser::datagram::{DatagramRoute, MailslotMessage};
+use crate::browser::fetch::ServerEntry;
+use crate::browser::io::ListKind;
+use crate::browser::list::{BrowseEntry, KnownFrom};
+use crate::wire::browse::{
+    BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
+};
+use crate::wire::{NetbiosName, Suffix};
+
+/// An entry outlives so many periods of silence (Q102878).
+pub const PERIODS_KEPT: u64 = 3;
+/// How long a draft may stay unanswered (seen: 43.3 s).
+const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
+/// Beside so many backups that need no drafting nobody is drafted (NT 4.0 Resource Kit).
+const STANDING_BACKUPS_ENOUGH: usize = 3;
+
+impl BrowserTurn<'_> {
+    /// Takes an announcement into a list.
+    pub fn list(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
+        let ServerAnnouncement { os_version, server_type, comment, .. } = *said;
+        if server_type == ServerType::NONE {
+            return self.change(kind, |list| list.remove(said.name.name(Suffix::WORKSTATION)));
+        }
+        if comment.len() > self.profile.comment_max.into() || said.name.text().is_empty() {
+            return;
+        }
+        let expires = match said.period_ms {
+            // To nmbd that is no whole second, and a life of 0 has no end (measured).
+            ..1000 if self.profile.nmbd => SimTime::MAX,
+            period => self.now.time + SimDuration::from_millis(period.into()) * PERIODS_KEPT,
+        };
+        let entry = ServerEntry { name: said.name.text(), os_version, server_type, comment };
+        let most = self.profile.entries_max;
+        self.change(kind, |list| {
+            list.put(BrowseEntry::new(entry, KnownFrom::Subnet, expires), most)
+        });
+    }
+
+    /// Drops what is too old.
+    pub fn age(&mut self) {
+        let clock = self.clock;
+        for kind in [ListKind::Servers, ListKind::Domains] {
+            if self.own.lists[kind as usize].sweep_at().is_some_and(|at| at <= clock) {
+                self.change(kind, |list| list.retain(|entry| entry.expires > clock));
+                let servers = &self.own.lists[ListKind::Servers as usize];
+                self.own.backups.retain(|&backup| servers.get(backup).is_some());
+                self.draft();
+            }
+        }
+    }
+
+    /// A server has announced itself to this master.
+    pub fn heard_server(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
+        self.list(ListKind::Servers, said);
+        if self.profile.nmbd {
+            return;
+        }
+        let name = said.name.name(Suffix::WORKSTATION);
+        let is_backup = said.server_type.contains(ServerType::BACKUP_BROWSER);
+        // Those heard last are named first: the dead sink to the end.
+        self.own.backups.retain(|&backup| backup != name);
+        if is_backup && self.servers().get(name).is_some() {
+            let is_surplus = said.server_type.contains(ServerType::POTENTIAL_BROWSER)
+                && !self.is_set(BrowserTimer::Draft)
+                && !self.lacks_backup();
+            if is_surplus {
+                let frame = BrowseFrame::ResetState { options: RESET_CLEAR_ALL };
+                return self.send(name, DatagramRoute::Direct(message.reply_to), frame);
+            }
+            self.own.backups.insert(0, name);
+            self.own.backups.truncate(u8::MAX.into());
+        }
+        self.draft();
+    }
+
+    fn lacks_backup(&self) -> bool {
+        let servers = self.servers();
+        let backups = self.own.backups.iter().filter_map(|&backup| servers.get(backup));
+        let drafted = backups
+            .filter(|entry| entry.server_type.contains(ServerType::POTENTIAL_BROWSER))
+            .count();
+        let wanted = 1 + servers.local() / self.profile.servers_per_backup.max(1);
+        self.own.backups.len() - drafted < STANDING_BACKUPS_ENOUGH
+            && (drafted as u32) < wanted.min(self.profile.backups_max.into())
+    }
+
+    /// Drafts a backup if one is lacking: the potential browser that is surest to be alive.
+    pub fn draft(&mut self) {
+        if !self.is_master()
+            || self.profile.nmbd
+            || self.is_set(BrowserTimer::Draft)
+            || !self.lacks_backup()
+        {
+            return;
+        }
+        let is_fit = |entry: &&BrowseEntry| {
+            entry.is_local()
+                && entry.server_type.contains(ServerType::POTENTIAL_BROWSER)
+                && !entry
+                    .server_type
+                    .intersects(ServerType::BACKUP_BROWSER | ServerType::MASTER_BROWSER)
+        };
+        let fittest =
+            self.servers().entries().iter().filter(is_fit).max_by_key(|entry| entry.expires);
+        let Some(name) = fittest.map(|entry| entry.name) else { return };
+        self.broadcast(
+            self.group(Suffix::BROWSER_ELECTIONS),
+            BrowseFrame::BecomeBackup { name: name.base() },
+        );
+        self.set(BrowserTimer::Draft, DRAFT_WAIT);
+    }
+
+    /// Answers a client: itself, and its backups.
+    pub fn name_backups(&mut self, count: u8, token: u32, message: &MailslotMessage) {
+        let most = if self.servers().local() < self.profile.alone_below { 1 } else { count.max(1) };
+        let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(most.into());
+        let mut room = Vec::new();
+        let names = BackupNames::new(all.map(NetbiosName::base), &mut room);
+        let (client, route) = (
+            message.from.with_suffix(Suffix::WORKSTATION),
+            DatagramRoute::Direct(message.reply_to),
+        );
+        self.send(client, route, BrowseFrame::GetBackupListResponse { token, names });
+    }
+}

@@ -1,0 +1,130 @@
+//! How Samba's nmbd keeps time and elects, as measured on 4.17.
+//!
+//! It has no timers but one loop, which turns when a packet comes or after ten seconds, one while something is
+//! under way. Each turn goes by the whole second at which its wait *began*. So everything periodic comes late
+//! on a quiet subnet, and the uptime in an election frame is old when a rival compares it with its own of the
+//! moment: equals that started together all believe they win.
+//!
+//! Idle turns are not taken but reckoned, and until something is due packets that concern others do not count.
+
+use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
+use super::turn::BrowserTurn;
+use crate::base::{SimDuration, SimTime};
+use crate::browser::io::{BrowserOutput, ElectionCause};
+use crate::wire::Suffix;
+use crate::wire::browse::ElectionRequest;
+
+const SECOND: SimDuration = SimDuration::from_secs(1);
+const IDLE_WAIT: SimDuration = SimDuration::from_secs(10);
+const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
+const FRAMES_TO_WIN: u8 = 5;
+/// It stands no sooner after its start: it must have its 1E name.
+const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
+
+fn whole_second(time: SimTime) -> SimTime {
+    SimTime(time.0 - time.0 % SECOND.0)
+}
+
+impl NmbdLoop {
+    pub fn new(now: SimTime) -> NmbdLoop {
+        NmbdLoop { waits_since: now, elections_at: whole_second(now), ..NmbdLoop::default() }
+    }
+
+    /// Reckons the idle turns before now, and returns the clock of the next turn.
+    pub fn catch_up(&mut self, now: SimTime) -> SimTime {
+        let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
+        self.waits_since += IDLE_WAIT * idle_turns;
+        whole_second(self.waits_since)
+    }
+
+    fn is_busy(&self, own: &Endpoint) -> bool {
+        let election = &own.election;
+        self.needs_election
+            || election.candidacy != Candidacy::Idle
+            || election.claims.is_some()
+            || !own.errands.is_empty()
+    }
+
+    /// When it turns if no packet comes.
+    pub fn wait_ends(&self, own: &Endpoint) -> SimTime {
+        self.waits_since + if self.is_busy(own) { SECOND } else { IDLE_WAIT }
+    }
+}
+
+impl BrowserTurn<'_> {
+    /// The rest of a turn behind its packet, and the turns that its own broadcasts bring.
+    pub fn nmbd_turn(&mut self) {
+        while self.own.nmbd.is_some() {
+            self.nmbd_elect();
+            self.act_on_timers();
+            self.clock = whole_second(self.now.time);
+            let has_names = self.now.time >= self.host.booted + NAMES_TAKE;
+            let Some(nmbd) = &mut self.own.nmbd else { return };
+            nmbd.waits_since = self.now.time;
+            if nmbd.needs_election && has_names && self.own.election.candidacy == Candidacy::Idle {
+                (nmbd.needs_election, self.own.election.candidacy) = (false, Candidacy::Running(0));
+            }
+            if !std::mem::take(&mut nmbd.hears_itself) {
+                return;
+            }
+        }
+    }
+
+    /// Tells the world whether other hosts' packets matter now.
+    pub fn nmbd_tell_alertness(&mut self) {
+        let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
+        let on = self.own.is_started
+            && self.own.nmbd.as_ref().is_some_and(|nmbd| is_due || nmbd.is_busy(self.own));
+        if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_alert != on) {
+            nmbd.is_alert = on;
+            self.out.push(BrowserOutput::Overhear { adapter: self.own.adapter, on });
+        }
+    }
+
+    fn uptime_ms(&self, at: SimTime) -> u32 {
+        (at.since(whole_second(self.host.booted)).secs() * 1000) as u32
+    }
+
+    fn nmbd_elect(&mut self) {
+        let clock = self.clock;
+        let Some(nmbd) =
+            self.own.nmbd.as_mut().filter(|nmbd| clock >= nmbd.elections_at + FRAME_GAP)
+        else {
+            return;
+        };
+        nmbd.elections_at = clock;
+        let Candidacy::Running(sent) = self.own.election.candidacy else { return };
+        self.send_candidacy(self.criteria(), self.uptime_ms(clock));
+        self.own.election.candidacy = Candidacy::Running(sent + 1);
+        if let Some(nmbd) = self.own.nmbd.as_mut().filter(|_| sent + 1 == FRAMES_TO_WIN) {
+            (nmbd.has_won, self.own.election.candidacy) = (true, Candidacy::Idle);
+            self.win();
+        }
+    }
+
+    /// A weaker frame does not make one that runs count anew.
+    pub fn nmbd_heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
+        let wins = self.beats(self.uptime_ms(self.now.time), rival);
+        let Some(nmbd) = &mut self.own.nmbd else { return };
+        nmbd.needs_election = wins && self.own.election.candidacy == Candidacy::Idle;
+        if !wins {
+            self.own.election.candidacy = Candidacy::Idle;
+            self.step_down();
+        }
+    }
+
+    /// Its only way to notice that the master is gone.
+    pub fn nmbd_search(&mut self) {
+        self.set(BrowserTimer::Search, self.profile.master_check);
+        if !self.is_master() {
+            self.resolve(self.group(Suffix::LOCAL_MASTER), Errand::MasterLives);
+        }
+    }
+
+    pub fn nmbd_found_no_master(&mut self) {
+        match self.is_browser() {
+            true => self.call_election(ElectionCause::NoMaster),
+            false => self.force_election(self.host.domain, ElectionCause::NoMaster),
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! A browser at work: what all its parts act through.
+
+use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, Errand};
+use crate::base::{DurationRange, Machine, Now, Outbox, SimDuration, SimTime, Stream};
+use crate::browser::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
+use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
+use crate::browser::list::{BrowseList, ListChanges};
+use crate::browser::profile::{BrowserProfile, DomainRole};
+use crate::browser::topics::MASTER_NEWS;
+use crate::wire::browse::{BrowseFrame, FrameKind, peek_frame};
+use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
+use crate::wire::name_calls::NameCall;
+use crate::wire::{NetbiosName, Suffix};
+
+/// Set in the numbers of its requests to NetBT, whose replies other services of the host hear too.
+const OWN_REQUEST: u32 = 1 << 31;
+
+/// One browser and its host, for one input.
+pub struct BrowserTurn<'a> {
+    pub own: &'a mut Endpoint,
+    pub host: &'a mut Computer,
+    pub profile: &'a BrowserProfile,
+    pub now: Now,
+    /// What timers are set by and held against: now, but for an nmbd when it last looked.
+    pub clock: SimTime,
+    pub out: &'a mut Outbox<BrowserOutput>,
+}
+
+impl Computer {
+    /// The topics that a browser may listen for, in the order of the bits of [`Endpoint::listens`].
+    pub fn topics(&self) -> [NetbiosName; 7] {
+        let of = |suffix| self.domain.with_suffix(suffix);
+        [
+            self.name,
+            self.domain,
+            of(Suffix::BROWSER_ELECTIONS),
+            of(MASTER_NEWS),
+            of(Suffix::LOCAL_MASTER),
+            NetbiosName::MSBROWSE,
+            of(Suffix::DOMAIN_MASTER),
+        ]
+    }
+}
+
+impl BrowserTurn<'_> {
+    pub fn is_master(&self) -> bool {
+        self.own.role == BrowserRole::Master
+    }
+
+    pub fn is_browser(&self) -> bool {
+        self.own.role != BrowserRole::NonBrowser
+    }
+
+    pub fn is_primary(&self) -> bool {
+        self.host.role == DomainRole::PrimaryController
+    }
+
+    pub fn is_preferred(&self) -> bool {
+        self.profile.preferred_master.unwrap_or(self.is_primary())
+    }
+
+    pub fn group(&self, suffix: Suffix) -> NetbiosName {
+        self.host.domain.with_suffix(suffix)
+    }
+
+    pub fn set(&mut self, timer: BrowserTimer, after: SimDuration) {
+        self.own.timers[timer as usize] = Some(self.clock + after);
+    }
+
+    pub fn cancel(&mut self, timer: BrowserTimer) {
+        self.own.timers[timer as usize] = None;
+    }
+
+    pub fn is_set(&self, timer: BrowserTimer) -> bool {
+        self.own.timers[timer as usize].is_some()
+    }
+
+    pub fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
+        self.host.chance.0.draw(&mut self.host.chance.1, draw)
+    }
+
+    pub fn within(&mut self, DurationRange { low, high }: DurationRange) -> SimDuration {
+        if low >= high { low } else { self.draw(|chance| chance.duration(low, high)) }
+    }
+
+    pub fn observe(&mut self, what: BrowserObservation) {
+        self.out.push(BrowserOutput::Observed(self.own.adapter, what));
+    }
+
+    pub fn log(&mut self, event: BrowserEvent, about: Option<NetbiosName>) {
+        if self.profile.nt_family {
+            self.observe(BrowserObservation::Event(event, about));
+        }
+    }
+
+    pub fn servers(&self) -> &BrowseList {
+        &self.own.lists[ListKind::Servers as usize]
+    }
+
+    /// Changes a list, and tells what came and went.
+    pub fn change(&mut self, kind: ListKind, how: impl FnOnce(&mut BrowseList) -> ListChanges) {
+        let changes = how(&mut self.own.lists[kind as usize]);
+        if !changes.is_empty() {
+            self.observe(BrowserObservation::Listed(kind, changes));
+        }
+    }
+
+    pub fn call(&mut self, call: NameCall) {
+        self.out.push(BrowserOutput::Call(call));
+    }
+
+    /// The number by which the answer will find its errand.
+    pub fn begin(&mut self, errand: Errand) -> u32 {
+        self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
+        let request = OWN_REQUEST | self.host.requests;
+        self.own.errands.push((request, errand));
+        request
+    }
+
+    pub fn end(&mut self, request: u32) -> Option<Errand> {
+        let place = self.own.errands.iter().position(|errand| errand.0 == request)?;
+        Some(self.own.errands.remove(place).1)
+    }
+
+    pub fn resolve(&mut self, name: NetbiosName, errand: Errand) {
+        let request = self.begin(errand);
+        self.call(NameCall::Resolve { request, name, adapter: self.own.adapter });
+    }
+
+    pub fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.hears_itself = true;
+        }
+        self.send(to, DatagramRoute::Subnet, frame);
+    }
+
+    pub fn send(&mut self, to: NetbiosName, route: DatagramRoute, frame: BrowseFrame<'_>) {
+        use FrameKind::*;
+        let (style, suffix) = match frame.kind() {
+            _ if !self.profile.nt_family => (MailslotStyle::Plain, Suffix::WORKSTATION),
+            HostAnnouncement | LocalMasterAnnouncement | LanManAnnouncement => {
+                (MailslotStyle::NtServer, Suffix::SERVER)
+            }
+            _ => (MailslotStyle::NtBrowser, Suffix::WORKSTATION),
+        };
+        let mut data = Vec::with_capacity(64);
+        frame.encode(&mut data);
+        let write = MailslotWrite::new(style, frame.kind().mailslot(), &data);
+        self.tell_datagrams(DatagramInput::Send {
+            from: self.host.name.with_suffix(suffix),
+            to,
+            route,
+            write,
+        });
+    }
+
+    /// Lets the datagram service act. What it delivers is left in what is returned.
+    pub fn tell_datagrams(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
+        let (adapter, mut done) = (self.own.adapter, Outbox::default());
+        self.own.datagrams.handle(input, self.now, &mut done);
+        for &item in &done.items {
+            let (to, packet) = match item {
+                DatagramOutput::Send { to, bytes } => (Some(to), done.bytes(bytes)),
+                DatagramOutput::Broadcast { bytes } => (None, done.bytes(bytes)),
+                DatagramOutput::Resolve { name } => {
+                    self.resolve(name, Errand::Datagram);
+                    continue;
+                }
+                // Frames are not acknowledged: whoever waits for an answer has a timer.
+                DatagramOutput::Delivered(_)
+                | DatagramOutput::NotSent { .. }
+                | DatagramOutput::Discarded(_) => continue,
+            };
+            let bytes = self.out.write(|buf| buf.extend_from_slice(packet));
+            self.out.push(BrowserOutput::Send { adapter, to, bytes });
+            if let Some((_, frame)) = peek_frame(packet) {
+                self.observe(BrowserObservation::Sent(frame.kind(), packet.len()));
+            }
+        }
+        done
+    }
+
+    /// Tells the world what it listens for from now on.
+    pub fn tell_topics(&mut self) {
+        let election = &self.own.election;
+        let votes = self.is_browser() && election.candidacy != Candidacy::Resting;
+        let minds_master =
+            self.own.role >= BrowserRole::Backup || election.searches > 0 || self.profile.nmbd;
+        let wanted = [
+            true,
+            true,
+            votes,
+            minds_master,
+            self.is_master(),
+            self.is_master(),
+            self.is_primary(),
+        ];
+        for (bit, (topic, wanted)) in self.host.topics().into_iter().zip(wanted).enumerate() {
+            let on = wanted && self.own.is_started;
+            if on != (self.own.listens >> bit & 1 == 1) {
+                self.own.listens ^= 1 << bit;
+                self.out.push(BrowserOutput::Listen { adapter: self.own.adapter, topic, on });
+            }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! The side of a session that fetches: session request, dialect, anonymous log-on, `IPC$`, a call for each list.
+
+use super::io::{FetchFailure, FetchOrder, FetchedList, SessionProfile};
+use crate::wire::session::SessionPacket;
+use crate::wire::smb::rap::{self, ServerEnum};
+use crate::wire::smb::{self, SmbHeader, SmbMessage, compose};
+use crate::wire::{NetbiosName, ScopeId, Suffix};
+
+/// Calls for one list, against a server that never ends. Chosen: some 150,000 entries.
+const CALLS_MAX: u8 = 64;
+
+#[derive(Debug)]
+pub(super) struct ListClient {
+    pub(super) order: FetchOrder,
+    /// Whether the order is done, and the session waits for another.
+    pub(super) is_idle: bool,
+    /// Of the last request; no command before the NetBIOS session stands.
+    header: SmbHeader,
+    lists: Vec<FetchedList>,
+    /// The list in hand, the calls made for it, and parameters and data of the last as far as they have come.
+    list: FetchedList,
+    calls: u8,
+    answer: [Vec<u8>; 2],
+}
+
+impl ListClient {
+    pub(super) fn new(order: FetchOrder) -> ListClient {
+        let (header, lists, list, answer) = Default::default();
+        ListClient { order, is_idle: false, header, lists, list, calls: 0, answer }
+    }
+
+    pub(super) fn connected(&self, own: NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
+        let names = [self.order.server.with_suffix(Suffix::SERVER), own];
+        SessionPacket::Request(names.map(|name| (name, scope.clone()))).encode(out);
+    }
+
+    /// What it means if the server says no now, or hangs up.
+    pub(super) fn refusal(&self) -> FetchFailure {
+        match self.header.command {
+            smb::NEGOTIATE => FetchFailure::RefusesSmb1,
+            smb::SESSION_SETUP | smb::TREE_CONNECT => FetchFailure::AccessDenied,
+            smb::TRANSACTION => FetchFailure::Broken,
+            _ => FetchFailure::Unreachable,
+        }
+    }
+
+    fn next(&mut self, command: u8) -> SmbHeader {
+        // FFFF is the number of a server's own requests.
+        self.header =
+            SmbHeader { command, multiplex: self.header.multiplex % 0xFFFE + 1, ..self.header };
+        self.header
+    }
+
+    /// Takes a packet and appends the next request. Returns the lists when all are there.
+    pub(super) fn take(
+        &mut self,
+        packet: &SessionPacket<'_>,
+        profile: &SessionProfile,
+        out: &mut Vec<u8>,
+    ) -> Result<Option<Vec<FetchedList>>, FetchFailure> {
+        let message = match packet {
+            SessionPacket::Accepted if self.header.multiplex == 0 => {
+                compose::negotiate(self.next(smb::NEGOTIATE), out);
+                return Ok(None);
+            }
+            SessionPacket::Message(bytes) if !self.is_idle => {
+                SmbMessage::decode(bytes).map_err(|_| self.refusal())?
+            }
+            _ => return Err(self.refusal()),
+        };
+        let said = message.header;
+        match said.command {
+            _ if (said.command, said.multiplex) != (self.header.command, self.header.multiplex) => {
+                return Err(FetchFailure::Broken);
+            }
+            // A cut list may come with a warning in the header: its own status decides.
+            smb::TRANSACTION => return self.take_part(&message, profile, out),
+            _ if said.status != 0 => return Err(self.refusal()),
+            smb::NEGOTIATE if message.word(0)? != smb::NO_DIALECT => {
+                compose::session_setup(self.next(smb::SESSION_SETUP), out)
+            }
+            smb::SESSION_SETUP => {
+                self.header.user = said.user;
+                compose::tree_connect(self.next(smb::TREE_CONNECT), self.order.server.base(), out);
+            }
+            smb::TREE_CONNECT => {
+                self.header.tree = said.tree;
+                return Ok(self.ask(out));
+            }
+            _ => return Err(self.refusal()),
+        }
+        Ok(None)
+    }
+
+    /// Appends the next call, or returns the lists if there is none.
+    pub(super) fn ask(&mut self, out: &mut Vec<u8>) -> Option<Vec<FetchedList>> {
+        let question = self.order.questions.get(self.lists.len()).copied();
+        self.is_idle = question.is_none();
+        let Some(question) = question else { return Some(std::mem::take(&mut self.lists)) };
+        let header = self.next(smb::TRANSACTION);
+        self.calls += 1;
+        let call = ServerEnum {
+            has_details: true,
+            buffer: u16::MAX,
+            types: question.types,
+            domain: question.domain.as_ref().map_or(&[], NetbiosName::base),
+            first: self.list.iter().next_back().map(|last| last.name),
+        };
+        compose::transaction(header, &call.encode(), out);
+        None
+    }
+
+    fn take_part(
+        &mut self,
+        message: &SmbMessage<'_>,
+        profile: &SessionProfile,
+        out: &mut Vec<u8>,
+    ) -> Result<Option<Vec<FetchedList>>, FetchFailure> {
+        let part = message.transaction_part()?;
+        for (have, (share, place)) in self.answer.iter_mut().zip(part.shares) {
+            if !share.is_empty() && usize::from(place) != have.len() {
+                return Err(FetchFailure::Broken);
+            }
+            have.extend_from_slice(share);
+        }
+        if self.answer.iter().zip(part.totals).any(|(have, total)| have.len() < total.into()) {
+            let is_progress = part.shares.iter().any(|share| !share.0.is_empty());
+            return if is_progress { Ok(None) } else { Err(FetchFailure::Broken) };
+        }
+        let [parameters, data] = std::mem::take(&mut self.answer);
+        let (status, entries) = rap::read_answer(&parameters, &data)?;
+        // A server that cannot go on leaves the list cut.
+        if !matches!(status, 0 | rap::MORE_DATA) && !self.list.is_cut {
+            return Err(FetchFailure::Code(status));
+        }
+        let before = self.list.iter().len();
+        let last = self.list.iter().next_back().map(|last| last.name.to_vec());
+        entries
+            .skip_while(|entry| Some(entry.name) == last.as_deref())
+            .for_each(|entry| self.list.push(entry));
+        self.list.is_cut = status != 0;
+        if !(self.list.is_cut
+            && profile.long_lists
+            && self.list.iter().len() > before
+            && self.calls < CALLS_MAX)
+        {
+            self.lists.push(std::mem::take(&mut self.list));
+            self.calls = 0;
+        }
+        Ok(self.ask(out))
+    }
+}

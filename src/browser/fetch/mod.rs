@@ -1,0 +1,227 @@
+//! The sessions of a host on TCP port 139: browse lists by NetServerEnum2 over SMB1, fetched and handed out.
+//!
+//! Promised: each order is answered once; no bytes make it panic; streams, what waits in them and what they
+//! bring are bounded. Not done: other dialects than NT LM 0.12, users, signatures, shares.
+
+mod client;
+mod io;
+mod server;
+
+pub use crate::wire::session::PORT as SESSION_PORT;
+pub use crate::wire::smb::rap::{INVALID_FUNCTION, NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
+pub use io::{
+    FIRST_OWN_STREAM, FetchFailure, FetchOrder, FetchedList, ListQuestion, ListSource,
+    SessionEvent, SessionOutput, SessionProfile,
+};
+
+use crate::base::{Outbox, SimDuration, SimTime};
+use crate::wire::session::SessionPacket;
+use crate::wire::{NetbiosName, ScopeId};
+use client::ListClient;
+use server::ListServer;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddrV4;
+
+/// AutoDisconnect: a server hangs up on a client that has been idle for so long (Q138365).
+const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);
+/// Streams beside which no more are accepted. Chosen.
+const STREAMS_MAX: usize = 2048;
+/// A client that asks for more than this without waiting for it is dropped. Chosen: four full answers.
+const ANSWERS_MAX: usize = 1 << 18;
+
+type SessionOutbox = Outbox<SessionOutput>;
+
+#[derive(Debug)]
+enum SessionSide {
+    Client(Box<ListClient>),
+    Server(ListServer),
+}
+
+#[derive(Debug)]
+struct ListSession {
+    side: SessionSide,
+    /// The beginning of a packet.
+    unread: Vec<u8>,
+    until: SimTime,
+}
+
+/// All sessions of a host.
+#[derive(Debug)]
+pub struct ListSessions {
+    profile: SessionProfile,
+    computer: NetbiosName,
+    /// The scope of the names in its session requests.
+    pub scope: ScopeId,
+    open: BTreeMap<u32, ListSession>,
+    deadlines: BTreeSet<(SimTime, u32)>,
+    opened: u32,
+}
+
+impl ListSessions {
+    /// Those of the computer with this name.
+    pub fn new(profile: SessionProfile, computer: NetbiosName) -> ListSessions {
+        let (scope, open, deadlines) = Default::default();
+        ListSessions { profile, computer, scope, open, deadlines, opened: 0 }
+    }
+
+    /// Fetches lists, in an idle session with that server if there is one.
+    pub fn fetch(&mut self, order: FetchOrder, now: SimTime, out: &mut SessionOutbox) {
+        let fits = |session: &ListSession| {
+            matches!(&session.side, SessionSide::Client(client)
+                if client.is_idle && (client.order.adapter, client.order.address) == (order.adapter, order.address))
+        };
+        let idle = self
+            .open
+            .range(FIRST_OWN_STREAM..)
+            .find(|(_, session)| fits(session))
+            .map(|(&stream, _)| stream);
+        if let Some(stream) = idle.filter(|_| !order.questions.is_empty())
+            && let Some(ListSession { side: SessionSide::Client(mut client), unread, .. }) =
+                self.take(stream)
+        {
+            client.order = order;
+            let bytes = out.write(|buf| drop(client.ask(buf)));
+            out.push(SessionOutput::Send { stream, bytes });
+            return self.keep(stream, SessionSide::Client(client), unread, now);
+        }
+        self.opened = self.opened.wrapping_add(1);
+        let (stream, to) =
+            (FIRST_OWN_STREAM | self.opened, SocketAddrV4::new(order.address, SESSION_PORT));
+        out.push(SessionOutput::Connect { stream, adapter: order.adapter, to });
+        self.keep(stream, SessionSide::Client(Box::new(ListClient::new(order))), Vec::new(), now);
+    }
+
+    /// Takes what has happened to a stream. One that is not known is passed over.
+    pub fn stream(
+        &mut self,
+        stream: u32,
+        event: SessionEvent<'_>,
+        lists: &dyn ListSource,
+        now: SimTime,
+        out: &mut SessionOutbox,
+    ) {
+        let Some(mut session) = self.take(stream) else {
+            return match event {
+                SessionEvent::Accepted { .. } if self.open.len() >= STREAMS_MAX => {
+                    out.push(SessionOutput::Close { stream })
+                }
+                SessionEvent::Accepted { adapter } => self.keep(
+                    stream,
+                    SessionSide::Server(ListServer { adapter, buffer: None }),
+                    Vec::new(),
+                    now,
+                ),
+                _ => {}
+            };
+        };
+        let mut said = Vec::new();
+        let done = match (event, &session.side) {
+            (SessionEvent::Data(bytes), _) => {
+                session.unread.extend_from_slice(bytes);
+                session.read(&self.profile, lists, &mut said, out)
+            }
+            (SessionEvent::Connected, SessionSide::Client(client)) => {
+                client.connected(self.computer, &self.scope, &mut said);
+                Ok(())
+            }
+            (SessionEvent::Closed, SessionSide::Client(client)) => Err(client.refusal()),
+            _ => Err(FetchFailure::Broken),
+        };
+        if let Err(why) = done {
+            return session.end(stream, why, out);
+        }
+        if !said.is_empty() {
+            let bytes = out.write(|buf| buf.append(&mut said));
+            out.push(SessionOutput::Send { stream, bytes });
+        }
+        self.keep(stream, session.side, session.unread, now);
+    }
+
+    /// Ends the sessions that have been silent or idle for too long.
+    pub fn on_deadline(&mut self, now: SimTime, out: &mut SessionOutbox) {
+        self.end_due(now, FetchFailure::TimedOut, out);
+    }
+
+    /// When the next one will have been.
+    pub fn next_deadline(&self) -> Option<SimTime> {
+        self.deadlines.first().map(|first| first.0)
+    }
+
+    /// Ends all.
+    pub fn close_all(&mut self, out: &mut SessionOutbox) {
+        self.end_due(SimTime::MAX, FetchFailure::Broken, out);
+    }
+
+    fn end_due(&mut self, by: SimTime, why: FetchFailure, out: &mut SessionOutbox) {
+        while let Some(&(_, stream)) = self.deadlines.first().filter(|first| first.0 <= by)
+            && let Some(session) = self.take(stream)
+        {
+            session.end(stream, why, out);
+        }
+        if self.open.is_empty() {
+            // Empty trees keep a node each, and most hosts have a session once an hour.
+            (self.open, self.deadlines) = Default::default();
+        }
+    }
+
+    fn take(&mut self, stream: u32) -> Option<ListSession> {
+        let session = self.open.remove(&stream)?;
+        self.deadlines.remove(&(session.until, stream));
+        Some(session)
+    }
+
+    fn keep(&mut self, stream: u32, side: SessionSide, unread: Vec<u8>, now: SimTime) {
+        let until = now
+            + match &side {
+                SessionSide::Client(client) if client.is_idle => self.profile.keep_connection,
+                SessionSide::Server(server) if server.buffer.is_some() => AUTO_DISCONNECT,
+                _ => self.profile.timeout,
+            };
+        self.deadlines.insert((until, stream));
+        self.open.insert(stream, ListSession { side, unread, until });
+    }
+}
+
+impl ListSession {
+    /// Acts on the packets that are whole.
+    fn read(
+        &mut self,
+        profile: &SessionProfile,
+        lists: &dyn ListSource,
+        said: &mut Vec<u8>,
+        out: &mut SessionOutbox,
+    ) -> Result<(), FetchFailure> {
+        let mut read = 0;
+        while let Some((packet, len)) =
+            SessionPacket::decode(&self.unread[read..]).map_err(|_| FetchFailure::Broken)?
+        {
+            read += len;
+            match &mut self.side {
+                _ if packet == SessionPacket::KeepAlive => {}
+                _ if said.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
+                SessionSide::Server(server) => server.take(&packet, profile, lists, said)?,
+                SessionSide::Client(client) => {
+                    if let Some(lists) = client.take(&packet, profile, said)? {
+                        out.push(SessionOutput::Fetched {
+                            request: client.order.request,
+                            lists: Ok(lists),
+                        });
+                    }
+                }
+            }
+        }
+        if read > 0 {
+            self.unread = self.unread[read..].to_vec();
+        }
+        Ok(())
+    }
+
+    fn end(self, stream: u32, why: FetchFailure, out: &mut SessionOutbox) {
+        out.push(SessionOutput::Close { stream });
+        if let SessionSide::Client(client) = self.side
+            && !client.is_idle
+        {
+            out.push(SessionOutput::Fetched { request: client.order.request, lists: Err(why) });
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! The side of a session that hands lists out. It has nothing else, and so asks nobody who they are.
+
+use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
+use crate::wire::Suffix;
+use crate::wire::browse::name_of;
+use crate::wire::session::SessionPacket;
+use crate::wire::smb::rap::{self, ServerEnum};
+use crate::wire::smb::{self, SmbHeader, SmbMessage, compose};
+
+/// The number of every user and tree.
+const ONLY: u16 = 0x0800;
+
+#[derive(Debug)]
+pub(super) struct ListServer {
+    pub(super) adapter: u8,
+    /// The longest message that the client takes, once it is admitted.
+    pub(super) buffer: Option<u16>,
+}
+
+impl ListServer {
+    /// Appends the answer to a packet; an error ends the session.
+    pub(super) fn take(
+        &mut self,
+        packet: &SessionPacket<'_>,
+        profile: &SessionProfile,
+        lists: &dyn ListSource,
+        out: &mut Vec<u8>,
+    ) -> Result<(), FetchFailure> {
+        let message = match packet {
+            SessionPacket::Message(bytes) => SmbMessage::decode(bytes)?,
+            SessionPacket::Request(_) => {
+                SessionPacket::Accepted.encode(out);
+                return Ok(());
+            }
+            _ => return Err(FetchFailure::Broken),
+        };
+        let header = SmbHeader { is_reply: true, status: 0, ..message.header };
+        match (header.command, self.buffer) {
+            (smb::NEGOTIATE, _) => {
+                compose::negotiated(header, message.dialect().filter(|_| profile.smb1), out)
+            }
+            (smb::SESSION_SETUP, _) if profile.smb1 && profile.anonymous => {
+                let (buffer, with_tree) = message.session_setup()?;
+                self.buffer = Some(buffer);
+                compose::session_stands(
+                    SmbHeader { user: ONLY, tree: ONLY, ..header },
+                    with_tree,
+                    out,
+                );
+            }
+            (_, None) => compose::bare(SmbHeader { status: smb::ACCESS_DENIED, ..header }, out),
+            (smb::TREE_CONNECT, _) => {
+                compose::tree_connected(SmbHeader { tree: ONLY, ..header }, out)
+            }
+            (smb::TRANSACTION, Some(buffer)) => {
+                let answer = self.answer(message.transaction()?, profile, lists);
+                let (parameters, data) =
+                    answer.unwrap_or_else(|code| (rap::outcome(code, 0, 0), Vec::new()));
+                compose::transaction_answer(header, &parameters, &data, buffer, out);
+            }
+            (smb::TREE_DISCONNECT, _) => compose::bare(header, out),
+            (smb::LOGOFF, _) => compose::logged_off(header, out),
+            _ => compose::bare(SmbHeader { status: smb::NOT_SUPPORTED, ..header }, out),
+        }
+        Ok(())
+    }
+
+    fn answer(
+        &self,
+        (parameters, room): (&[u8], u16),
+        profile: &SessionProfile,
+        lists: &dyn ListSource,
+    ) -> Result<([u8; 8], Vec<u8>), u16> {
+        let call = ServerEnum::decode(parameters)
+            .ok()
+            .filter(|call| call.first.is_none() || profile.long_lists);
+        let call = call.ok_or(rap::CALL_NOT_SUPPORTED)?;
+        let domain = (!call.domain.is_empty()).then(|| name_of(call.domain, Suffix::WORKSTATION));
+        let entries = lists.list(
+            self.adapter,
+            ListQuestion { types: call.types, domain },
+            call.first.unwrap_or_default(),
+        )?;
+        Ok(ServerEnum { buffer: call.buffer.min(room), ..call }.answer(entries))
+    }
+}

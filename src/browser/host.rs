@@ -1,0 +1,314 @@
+//! A host as the network sees it behind ports 138 and 139: a browser for each adapter, and the sessions by
+//! which lists travel. One object for the simulator and for real sockets.
+
+use super::datagram::{DatagramProfile, DatagramRoute, DatagramService};
+use super::endpoint::{BrowserTimer, BrowserTurn, Computer, Endpoint, Errand};
+use super::fetch::{
+    INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS, NOT_ACCEPTED,
+    ServerEntry, SessionOutput,
+};
+use super::io::{BrowserInput, BrowserOutput, BrowserRole, ElectionCause, ListKind};
+use super::list::{BrowseEntry, BrowseList};
+use super::profile::{BrowserConfig, DomainRole};
+use crate::base::{Machine, Now, Outbox, RestingStream, SimTime, Streams};
+use crate::wire::browse::{BrowseFrame, ServerType};
+use crate::wire::datagram::DatagramFlags;
+use crate::wire::name_calls::{NameCall, NameReply};
+use crate::wire::name_service::NodeType;
+use crate::wire::{NetbiosName, ScopeId, Suffix};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+type BrowserOutbox = Outbox<BrowserOutput>;
+
+/// The browser service of a host, from one start to its end.
+#[derive(Debug)]
+pub struct BrowserHost {
+    computer: Computer,
+    endpoints: Vec<Endpoint>,
+    sessions: ListSessions,
+}
+
+impl BrowserHost {
+    /// A service that waits for [`BrowserInput::Boot`]. It serves the first 256 addresses.
+    pub fn new(
+        config: Arc<BrowserConfig>,
+        computer: NetbiosName,
+        role: DomainRole,
+        addresses: &[Ipv4Addr],
+        chance: (Streams, RestingStream),
+    ) -> BrowserHost {
+        let [name, domain] =
+            [computer, config.domain].map(|name| name.with_suffix(Suffix::WORKSTATION));
+        let endpoint = |(adapter, &address)| {
+            Endpoint::new(
+                adapter,
+                DatagramService::new(DatagramProfile::default(), address, ScopeId::none(), 1),
+            )
+        };
+        BrowserHost {
+            endpoints: (0..=u8::MAX).zip(addresses).map(endpoint).collect(),
+            sessions: ListSessions::new(config.profile.sessions(), name),
+            computer: Computer {
+                config,
+                name,
+                domain,
+                role,
+                was_promoted: false,
+                runs: true,
+                booted: SimTime::ZERO,
+                chance,
+                requests: 0,
+                orders: Vec::new(),
+            },
+        }
+    }
+
+    /// How it is set up.
+    pub fn config(&self) -> &Arc<BrowserConfig> {
+        &self.computer.config
+    }
+
+    /// The scope, as NetBT has told it.
+    pub fn scope(&self) -> &ScopeId {
+        &self.sessions.scope
+    }
+
+    /// What it is on the subnet of an adapter.
+    pub fn role(&self, adapter: u8) -> BrowserRole {
+        self.endpoints.get(usize::from(adapter)).map(|own| own.role).unwrap_or_default()
+    }
+
+    /// Whether it is the browser of the primary controller.
+    pub fn is_domain_master(&self) -> bool {
+        self.computer.role == DomainRole::PrimaryController
+            && self.role(0) != BrowserRole::NonBrowser
+    }
+
+    /// A list of an adapter's browser; `None` if there is no such adapter.
+    pub fn list(&self, adapter: u8, kind: ListKind) -> Option<&BrowseList> {
+        self.endpoints.get(usize::from(adapter)).map(|own| &own.lists[kind as usize])
+    }
+
+    /// What it [listens](BrowserOutput::Listen) for at an adapter.
+    pub fn topics(&self, adapter: u8) -> impl Iterator<Item = NetbiosName> {
+        self.endpoints
+            .get(usize::from(adapter))
+            .into_iter()
+            .flat_map(|own| own.topics(&self.computer))
+    }
+
+    /// Lets the browser of an adapter act.
+    fn at(
+        &mut self,
+        adapter: u8,
+        now: Now,
+        out: &mut BrowserOutbox,
+        act: impl FnOnce(&mut BrowserTurn<'_>),
+    ) {
+        let Some(own) = self.endpoints.get_mut(usize::from(adapter)) else { return };
+        let config = Arc::clone(&self.computer.config);
+        let clock = own.nmbd.as_mut().map_or(now.time, |nmbd| nmbd.catch_up(now.time));
+        let mut turn = BrowserTurn {
+            own,
+            host: &mut self.computer,
+            profile: &config.profile,
+            now,
+            clock,
+            out,
+        };
+        act(&mut turn);
+        turn.tell_topics();
+        turn.nmbd_tell_alertness();
+    }
+
+    fn at_all(
+        &mut self,
+        now: Now,
+        out: &mut BrowserOutbox,
+        mut act: impl FnMut(&mut BrowserTurn<'_>),
+    ) {
+        for adapter in 0..self.endpoints.len() {
+            self.at(adapter as u8, now, out, &mut act);
+        }
+    }
+
+    /// An administrator acts, which wakes an nmbd like a packet.
+    fn operate(&mut self, now: Now, out: &mut BrowserOutbox, act: impl Fn(&mut BrowserTurn<'_>)) {
+        self.at_all(now, out, |turn| {
+            if turn.own.is_started {
+                act(turn);
+                turn.nmbd_turn();
+            }
+        });
+    }
+
+    /// Carries out what the sessions have done, and begins the fetches that browsers have ordered.
+    fn settle(&mut self, mut done: Outbox<SessionOutput>, now: Now, out: &mut BrowserOutbox) {
+        while !done.items.is_empty() || !self.computer.orders.is_empty() {
+            for order in std::mem::take(&mut self.computer.orders) {
+                self.sessions.fetch(order, now.time, &mut done);
+            }
+            for item in std::mem::take(&mut done.items) {
+                match item {
+                    SessionOutput::Connect { stream, adapter, to } => {
+                        out.push(BrowserOutput::Connect { stream, adapter, to })
+                    }
+                    SessionOutput::Send { stream, bytes } => {
+                        let bytes = out.write(|buf| buf.extend_from_slice(done.bytes(bytes)));
+                        out.push(BrowserOutput::StreamSend { stream, bytes });
+                    }
+                    SessionOutput::Close { stream } => {
+                        out.push(BrowserOutput::StreamClose { stream })
+                    }
+                    SessionOutput::Fetched { request, lists } => {
+                        let mut lists = Some(lists);
+                        self.at_all(now, out, |turn| {
+                            if let Some(Errand::Lists(why, server)) = turn.end(request)
+                                && let Some(lists) = lists.take()
+                            {
+                                turn.fetched(why, server, lists);
+                            }
+                        });
+                    }
+                }
+            }
+        }
+    }
+
+    fn learn_settings(
+        &mut self,
+        scope: &ScopeId,
+        node_type: NodeType,
+        now: Now,
+        out: &mut BrowserOutbox,
+    ) {
+        let is_elsewhere = std::mem::replace(&mut self.sessions.scope, scope.clone()) != *scope;
+        self.at_all(now, out, |turn| {
+            let flags = turn.profile.datagram_flags.unwrap_or(DatagramFlags::of(node_type));
+            turn.own.datagrams.set_sender(flags, scope.clone());
+            if is_elsewhere {
+                turn.begin_anew();
+            }
+        });
+    }
+}
+
+impl Machine for BrowserHost {
+    type Input<'a> = BrowserInput<'a>;
+    type Output = BrowserOutput;
+
+    fn handle(&mut self, input: BrowserInput<'_>, now: Now, out: &mut BrowserOutbox) {
+        let mut done = Outbox::default();
+        match input {
+            BrowserInput::Boot => {
+                self.computer.booted = now.time;
+                out.push(BrowserOutput::Call(NameCall::Settings));
+                self.at_all(now, out, |turn| {
+                    turn.set(BrowserTimer::Start, turn.profile.start_delay)
+                });
+            }
+            BrowserInput::ShutDown => {
+                self.at_all(now, out, |turn| turn.shut_down());
+                self.sessions.close_all(&mut done);
+            }
+            BrowserInput::Datagram { adapter, broadcast, bytes } => {
+                self.at(adapter, now, out, |turn| turn.datagram(broadcast, bytes))
+            }
+            BrowserInput::Woken(adapter) => self.at(adapter, now, out, |turn| turn.nmbd_turn()),
+            BrowserInput::Stream(stream, event) => {
+                let lists = OwnLists(&self.computer, &self.endpoints);
+                self.sessions.stream(stream, event, &lists, now.time, &mut done);
+            }
+            BrowserInput::Name(NameReply::Settings { scope, node_type, .. }) => {
+                self.learn_settings(scope, *node_type, now, out)
+            }
+            BrowserInput::Name(reply) => self.at_all(now, out, |turn| turn.name_reply(reply)),
+            BrowserInput::Moved(address) => {
+                self.at(0, now, out, |turn| {
+                    turn.own.datagrams.set_address(address);
+                    turn.begin_anew();
+                });
+                self.sessions.close_all(&mut done);
+            }
+            BrowserInput::Runs(runs) => {
+                if std::mem::replace(&mut self.computer.runs, runs) != runs {
+                    self.operate(now, out, |turn| turn.switch_browser());
+                }
+            }
+            BrowserInput::PrimaryController(is_primary) => {
+                self.computer.was_promoted = is_primary;
+                self.computer.role = if is_primary {
+                    DomainRole::PrimaryController
+                } else {
+                    DomainRole::BackupController
+                };
+                self.operate(now, out, |turn| turn.controller_changed());
+            }
+            BrowserInput::Configure(config) => self.computer.config = config,
+            BrowserInput::ForceElection => self.operate(now, out, |turn| {
+                turn.force_election(turn.host.domain, ElectionCause::Forced)
+            }),
+            BrowserInput::Reset(to, options) => self.operate(now, out, |turn| {
+                let frame = BrowseFrame::ResetState { options };
+                match to {
+                    Some(to) if to.base() == turn.host.name.base() => turn.reset(options),
+                    Some(to) => turn.send(to, DatagramRoute::Resolve, frame),
+                    None => turn.broadcast(turn.group(Suffix::BROWSER_ELECTIONS), frame),
+                }
+            }),
+            BrowserInput::Browse { request, domain } => self.at(0, now, out, |turn| {
+                turn.browse(request, domain.with_suffix(Suffix::WORKSTATION))
+            }),
+        }
+        self.settle(done, now, out);
+    }
+
+    fn on_deadline(&mut self, now: Now, out: &mut BrowserOutbox) {
+        let mut done = Outbox::default();
+        self.sessions.on_deadline(now.time, &mut done);
+        self.at_all(now, out, |turn| turn.on_deadline());
+        self.settle(done, now, out);
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.endpoints
+            .iter()
+            .filter_map(Endpoint::next_deadline)
+            .chain(self.sessions.next_deadline())
+            .min()
+    }
+}
+
+/// What a host answers to NetServerEnum2: the lists of the adapter that was called (MS-BRWS 3.3.5.6, Q133241).
+struct OwnLists<'a>(&'a Computer, &'a [Endpoint]);
+
+impl ListSource for OwnLists<'_> {
+    fn list(
+        &self,
+        adapter: u8,
+        ListQuestion { types, domain }: ListQuestion,
+        first: &[u8],
+    ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
+        // Samba answers in any role, with itself and its master (measured).
+        let answers = |own: &&Endpoint| own.role >= BrowserRole::Backup || own.nmbd.is_some();
+        let own = self.1.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
+        let types = if types == ServerType::ALL { ServerType::NONE } else { types };
+        let wanted = types.without(ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY);
+        let kind = match types.contains(ServerType::DOMAIN_ENUM) {
+            true if wanted != ServerType::NONE => return Err(INVALID_FUNCTION),
+            true => ListKind::Domains,
+            false if domain.is_some_and(|domain| domain != self.0.domain) => {
+                return Err(NO_BROWSERS);
+            }
+            false => ListKind::Servers,
+        };
+        let fits = move |entry: &&BrowseEntry| {
+            (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
+                && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
+        };
+        Ok(Box::new(
+            own.lists[kind as usize].beginning_at(first).iter().filter(fits).map(BrowseEntry::said),
+        ))
+    }
+}
