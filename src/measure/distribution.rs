@@ -22,6 +22,14 @@ impl Default for Distribution {
     }
 }
 
+impl FromIterator<SimDuration> for Distribution {
+    fn from_iter<I: IntoIterator<Item = SimDuration>>(all: I) -> Distribution {
+        let mut distribution = Distribution::default();
+        all.into_iter().for_each(|d| distribution.record_duration(d));
+        distribution
+    }
+}
+
 impl Distribution {
     /// Adds a duration.
     pub fn record_duration(&mut self, d: SimDuration) {

@@ -9,7 +9,7 @@ use super::grammar::{Key, Kind, key};
 use super::limits::{Figure, LimitValue};
 use super::types::Changed;
 use super::values;
-use crate::base::SimDuration;
+use crate::base::{DurationRange, SimDuration};
 
 /// The parameters of a profile that a table can set one by one.
 pub struct Parameters<P: 'static> {
@@ -97,10 +97,24 @@ impl Setting for SimDuration {
 }
 
 /// What is there unless nothing is said.
-impl Setting for Option<SimDuration> {
-    const WRITTEN: Written = Written::Time;
+impl<T: Setting> Setting for Option<T> {
+    const WRITTEN: Written = T::WRITTEN;
     fn read(node: &Item) -> Option<Self> {
-        SimDuration::read(node).map(Some)
+        T::read(node).map(Some)
+    }
+}
+
+impl Setting for DurationRange {
+    const WRITTEN: Written = Written::Only(Kind::Range);
+    fn read(node: &Item) -> Option<DurationRange> {
+        values::range(node.text()?).ok()
+    }
+}
+
+impl Setting for String {
+    const WRITTEN: Written = Written::Only(Kind::Text);
+    fn read(node: &Item) -> Option<String> {
+        node.text().map(str::to_string)
     }
 }
 

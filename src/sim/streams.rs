@@ -24,6 +24,11 @@ impl Desk<'_> {
         })
     }
 
+    /// Which of the host's addresses a stream has.
+    pub fn stream_address(&self, stream: TcpStreamId) -> Option<Ipv4Addr> {
+        Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())
+    }
+
     /// Sends bytes on a stream. One that takes them no more is given up, and this is false.
     pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
         self.world.at_streams(self.h, self.sched, |sockets, now, out| {

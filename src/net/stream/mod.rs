@@ -332,6 +332,11 @@ impl TcpStack {
         }
     }
 
+    /// Our end of a stream.
+    pub fn local_end(&self, stream: TcpStreamId) -> Option<SocketAddrV4> {
+        self.connections.get(&stream).map(|connection| connection.local)
+    }
+
     /// Streams it holds, those included that only wait for late segments.
     pub fn streams(&self) -> usize {
         self.connections.len()
