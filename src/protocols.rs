@@ -20,6 +20,7 @@ static ALL: &[&Protocol] = &[
     &REPAIRS,
     &crate::dhcp::world::DHCP,
     &crate::browser::world::mailslots::MAILSLOTS,
+    &crate::browser::world::BROWSERS,
 ];
 
 /// All of them.

@@ -232,7 +232,8 @@ impl Machine for BrowserHost {
                 self.sessions.close_all(&mut done);
             }
             BrowserInput::Runs(runs) => {
-                if std::mem::replace(&mut self.computer.runs, runs) != runs {
+                self.computer.runs = runs;
+                if runs == (self.role(0) == BrowserRole::NonBrowser) {
                     self.operate(now, out, |turn| turn.switch_browser());
                 }
             }

@@ -115,7 +115,7 @@ impl BrowserTurn<'_> {
         match *frame {
             HostAnnouncement(said) | LocalMasterAnnouncement(said) if self.is_master() => {
                 self.heard_server(&said, message);
-                if is_master(said.server_type) {
+                if is_master(said.server_type) && !self.profile.ignores_other_masters {
                     self.heard_rival(&said, message);
                 }
             }

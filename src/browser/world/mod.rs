@@ -1,11 +1,60 @@
-//! Browsers and datagrams to names in scenarios.
+//! Browsers and datagrams to names in scenarios: the service of a host and its words, what people do with it,
+//! what is expected and measured of it, and the rule of one master.
 
+mod checks;
+mod conditions;
 pub mod mailslots;
+mod news;
+mod plan;
+mod ports;
+mod registry;
+mod rule;
+mod service;
+mod sessions;
+mod setup;
+mod steps;
+mod targets;
+mod telling;
+mod watch;
+mod words;
 
-use crate::sim::{Addressees, World};
-use crate::wire::datagram::PORT;
+use crate::measure::{Heading, Rank};
+use crate::protocols::Protocol;
+use crate::scenario::{Ruling, Watching};
 
-/// Tells a world how port 138 is read.
-fn open_ports(world: &mut World) {
-    world.open_port(PORT, |payload| mailslots::addressees(payload).unwrap_or(Addressees::Nobody));
-}
+/// What browsers bring.
+pub static BROWSERS: Protocol = Protocol {
+    steps: steps::STEPS,
+    workloads: steps::WORKLOADS,
+    probes: steps::PROBES,
+    conditions: conditions::CONDITIONS,
+    other_words: &[
+        (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
+        (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),
+        (&["server_string", "srvcomment"], &["comment"]),
+        (&["net_view", "smbtree"], &["browse", "browsing"]),
+        (&["elect", "election"], &["force_election"]),
+        (&["one_master"], &["master_browsers"]),
+    ],
+    setup: Some(&setup::BrowserSetup),
+    checks: &[checks::check],
+    watching: Watching {
+        witness: rule::witness,
+        watcher: watch::begin,
+        measures: &[(Heading::Names, watch::requests::MEASURES), (Heading::Names, watch::MEASURES)],
+        ranks: &[
+            ("browser.subnet.", Rank::Detail(10)),
+            ("browser.frames.", Rank::Detail(30)),
+            ("browser.bytes.", Rank::Detail(30)),
+            ("browse", Rank::First(25)),
+        ],
+        charts: &watch::CHARTS,
+        events: telling::events,
+        rules: Some(Ruling {
+            title: rule::TITLE,
+            apply_to: |plan| plan.browsers().next().is_some(),
+            breaches: &watch::BREACHES,
+        }),
+    },
+    ..Protocol::NOTHING
+};

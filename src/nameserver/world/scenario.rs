@@ -42,7 +42,7 @@ pub(crate) static NAMES: Protocol = Protocol {
             &["servers", "server"],
         ),
         (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
-        (&["browser", "master_browser"], &["local_master"]),
+        (&["master_browser"], &["browser", "local_master"]),
         (&["netbios", "netbt", "nbtcp"], &["nbt"]),
         (
             &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],

@@ -128,6 +128,11 @@ impl WorldPlan {
         self.host_refs().any(|host| self.nbt_of(host).is_some())
     }
 
+    /// The NetBIOS name of a domain; hosts without one are in the workgroup that Setup proposes.
+    pub fn domain_name(&self, domain: Option<DomainRef>) -> &str {
+        domain.map_or("WORKGROUP", |domain| &self.domains()[domain.index()].netbios)
+    }
+
     /// The hosts of a domain.
     pub fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostRef> {
         self.host_refs()
@@ -140,8 +145,7 @@ impl WorldPlan {
     /// Its computer name or its domain is no NetBIOS name, which the loader has excluded.
     pub fn identity(&self, host: HostRef) -> Result<Identity, NameError> {
         let nbt = self.nbt_of(host);
-        let domain = nbt.and_then(|nbt| nbt.domain);
-        let domain = domain.map_or("WORKGROUP", |d| &self.domains()[d.index()].netbios);
+        let domain = self.domain_name(nbt.and_then(|nbt| nbt.domain));
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
         let more: MoreNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
         let plain = Identity::new(&self.hosts[host.index()].computer, domain, role)?;

@@ -29,6 +29,8 @@ pub struct LookupTarget {
 pub struct NamesAsked(pub Vec<LookupTarget>);
 
 /// A name comes to a host, or to an address by hand; the switch says whether it is a group's.
+/// Steps tell it; services that claim names as they run put it among the parts of the plan.
+#[derive(Debug)]
 pub struct Given(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
 
 /// Somebody deletes a record or gives the name up.
@@ -140,7 +142,8 @@ impl Plan {
                 tell(name, group, by.map_err(|address| (address, SimTime::ZERO)));
             }
         }
-        for (at, Given(name, group, by)) in self.facts() {
+        let by_services = self.parts.of().iter().map(|given| (SimTime::ZERO, given));
+        for (at, Given(name, group, by)) in by_services.chain(self.facts()) {
             tell(*name, *group, by.map_err(|address| (address, at)));
         }
     }

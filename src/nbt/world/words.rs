@@ -107,7 +107,7 @@ pub static CLIENT: Spec = Spec {
             key(
                 "local_master",
                 Switch,
-                "Whether it is its subnet's master browser. Default false.",
+                "Whether it holds a master browser's names without being one; see `browser`. Default false.",
             ),
         ],
     )

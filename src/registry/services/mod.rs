@@ -5,6 +5,7 @@
 //! does to a service that then takes its default, and is told as a [`ParameterMistake`]. Writers make the
 //! registry say what the struct says, and leave what is already so, and what they do not know, alone.
 
+pub mod browser;
 pub mod dhcp;
 mod generic;
 pub mod netbt;

@@ -47,7 +47,7 @@ impl Setup for MailslotSetup {
         if raw.plan.parts.of::<PlannedDatagram>().is_empty() {
             return Ok(());
         }
-        super::open_ports(raw.world);
+        super::ports::open_ports(raw.world);
         for host in raw.plan.host_refs() {
             let Some(nbt) = raw.plan.nbt_of(host) else { continue };
             let program = MailslotProgram::new(raw.plan.identity(host)?.computer, &nbt.profile);

@@ -1,0 +1,61 @@
+//! What browsers cost: an idle day of a subnet with more and more hosts, and the Monday morning.
+//!
+//! Each host of an idle day announces itself every twelve minutes and the backups fetch the list, so time and
+//! wake-ups for each host must stay about the same. Figures are seconds on the processor, of the idle days
+//! the median of the turns.
+//!
+//! `cargo bench --bench browser` measures; `cargo test --bench browser` runs an hour of a small subnet twice,
+//! and compares digests.
+
+#![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
+
+mod clock;
+
+use clock::{median, seconds};
+use std::path::Path;
+use std::sync::Arc;
+use winstorm::explore::{RunOptions, run};
+use winstorm::measure::RunResult;
+use winstorm::scenario::{Plan, load_file};
+use winstorm::sim::World;
+
+const TURNS: usize = 3;
+const IDLE_DAY: &str = "scenarios/browser/idle-day.toml";
+const MONDAY: &str = "scenarios/storms/monday-morning.toml";
+
+fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
+    Arc::new(
+        load_file(Path::new(path), overrides).unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+    )
+}
+
+fn idle(hosts: u64, duration: &str) -> Arc<Plan> {
+    plan(IDLE_DAY, &[format!("host.desk.count={hosts}"), format!("duration={duration}")])
+}
+
+/// A run, how often a broadcast woke a host in it, and its seconds.
+fn timed(plan: &Arc<Plan>) -> (RunResult, u64, f64) {
+    let (begin, mut wake_ups) = (seconds(), 0);
+    let mut count = |world: &World| wake_ups = world.wake_ups();
+    let result =
+        run("bench", plan, RunOptions { at_end: Some(&mut count), ..RunOptions::default() });
+    (result.expect("a world"), wake_ups, seconds() - begin)
+}
+
+fn main() {
+    if !std::env::args().any(|arg| arg == "--bench") {
+        let [first, second] = [0; 2].map(|_| timed(&idle(20, "1h")).0);
+        assert_eq!(first.digest, second.digest, "two runs, one digest");
+        return println!("browser: {} events, digest {:016x}", first.events, first.digest);
+    }
+    for hosts in [250, 500, 1000] {
+        let turns = [&idle(hosts, "24h"); TURNS].map(timed);
+        let time = median(turns.iter().map(|turn| turn.2));
+        let (events, wake_ups) = (turns[0].0.events / hosts, turns[0].1 / hosts);
+        println!(
+            "idle day of {hosts:4}  {time:6.3} s  a host: {events} events, {wake_ups} wake-ups"
+        );
+    }
+    let (result, wake_ups, time) = timed(&plan(MONDAY, &[]));
+    println!("Monday morning    {time:6.3} s  {} events, {wake_ups} wake-ups", result.events);
+}

@@ -1,0 +1,87 @@
+//! What simulated browsers tell those who watch.
+
+use crate::browser::fetch::FetchFailure;
+use crate::browser::{BrowseFailure, BrowserRole, ElectionCause, ListKind};
+use crate::net::{InterfaceId, SubnetId};
+use crate::sim::{HostId, News};
+use crate::wire::browse::FrameKind;
+use crate::wire::{NetbiosName, ScopeId};
+
+/// A browser: its host, and the place of its adapter there.
+pub(super) type BrowserId = (HostId, u8);
+
+/// What has one master: a domain or workgroup, in one scope, on one subnet (Q133241).
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Electorate {
+    pub subnet: SubnetId,
+    pub group: NetbiosName,
+    pub scope: ScopeId,
+}
+
+/// Where a browser is, and what it is there.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct BrowserPost {
+    pub electorate: Electorate,
+    pub interface: InterfaceId,
+    pub role: BrowserRole,
+    pub is_domain_master: bool,
+    /// Whether it announces itself, and so belongs in lists.
+    pub is_visible: bool,
+}
+
+impl BrowserPost {
+    pub(super) fn is_master(&self) -> bool {
+        self.role == BrowserRole::Master
+    }
+
+    pub(super) fn keeps_list(&self) -> bool {
+        matches!(self.role, BrowserRole::Master | BrowserRole::Backup)
+    }
+}
+
+/// What happened at the browser of the adapter with this place.
+#[derive(Debug)]
+pub(super) struct BrowserNews(pub u8, pub AtBrowser);
+
+#[derive(Debug)]
+pub(super) enum AtBrowser {
+    /// It has another post, or is gone.
+    Post(Option<BrowserPost>),
+    /// It calls for an election.
+    Election(ElectionCause),
+    /// It has sent a frame in a datagram of so many bytes.
+    Sent(FrameKind, usize),
+    /// It has fetched the lists of this browser, or has failed to.
+    Fetched(NetbiosName, Result<(), FetchFailure>),
+    /// These names are new in a list (true), or gone; it may have been told before.
+    Listed(ListKind, Vec<(NetbiosName, bool)>),
+}
+
+impl News for BrowserNews {
+    fn moves_roles(&self) -> bool {
+        matches!(self.1, AtBrowser::Post(_))
+    }
+}
+
+/// Somebody at a host wants to see a list.
+#[derive(Debug)]
+pub(super) enum BrowseNews {
+    /// By the request of this number.
+    Asks(u32),
+    /// The servers that were shown, or why there were none.
+    Ends(u32, Result<Vec<NetbiosName>, BrowseFailure>),
+}
+
+impl News for BrowseNews {}
+
+/// A host has sent so many bytes to fetch a list or to hand one out.
+#[derive(Debug)]
+pub(super) struct SessionBytes(pub usize);
+
+impl News for SessionBytes {}
+
+/// Two masters have outlasted their election.
+#[derive(Debug)]
+pub(super) struct TwoMastersStay;
+
+impl News for TwoMastersStay {}
