@@ -30,7 +30,10 @@ fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
 }
 
 fn idle(hosts: u64, duration: &str) -> Arc<Plan> {
-    plan(IDLE_DAY, &[format!("host.desk.count={hosts}"), format!("duration={duration}")])
+    plan(
+        IDLE_DAY,
+        &[format!(r#"host."desk-{{1..1000}}".count={hosts}"#), format!("duration={duration}")],
+    )
 }
 
 /// A run, how often a broadcast woke a host in it, and its seconds.

@@ -84,6 +84,8 @@ pub enum BrowserObservation {
     Role(BrowserRole),
     /// It calls for an election.
     Election(ElectionCause),
+    /// It calls for one in this other domain, whose master does not answer a user.
+    ForeignElection(NetbiosName),
     /// Nobody has outvoted it. It is master once it has the names.
     ElectionWon,
     /// These names are new in a list (true), or gone.

@@ -9,7 +9,8 @@ const PAGE: &str = "docs/reference.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
 
 /// Tests that run stories and look at what comes of them; those of mistakes are no proof.
-const RUN: [&str; 7] = [
+const RUN: &[&str] = &[
+    include_str!("browsers.rs"),
     include_str!("cluster_says.rs"),
     include_str!("each_of.rs"),
     include_str!("expectations.rs"),

@@ -89,7 +89,10 @@ impl BrowserTurn<'_> {
 
     /// Makes the browsers of a domain elect, by a frame that cannot win.
     pub fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
-        self.observe(BrowserObservation::Election(cause));
+        self.observe(match domain == self.host.domain {
+            true => BrowserObservation::Election(cause),
+            false => BrowserObservation::ForeignElection(domain),
+        });
         let own = self.host.name;
         let name = if self.profile.nmbd { &[] } else { own.base() };
         let frame = ElectionRequest { name, ..ElectionRequest::default() };

@@ -49,12 +49,21 @@ const OF_SERVERS: &[&str] =
 pub(super) fn check(build: &mut Build<'_>) {
     for (host, entry) in build.first_hosts() {
         domain_master(build, host, entry.inner("browser"));
+        long_comment(build, entry.inner("browser"));
         unelected_master(build, host, entry.inner("nbt"));
     }
     for (host, entry) in build.unchanging_hosts() {
         idle_keys(build, host, entry.inner("browser"));
     }
     two_primaries(build);
+}
+
+/// One that masters drop is a story (Q231312); one that no server can have is a mistake.
+fn long_comment(build: &mut Build<'_>, table: &Table) {
+    if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
+        let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
+        build.out.refuse(table.span("comment"), "this comment is too long", hint);
+    }
 }
 
 fn domain_master(build: &mut Build<'_>, host: HostRef, table: &Table) {
@@ -128,8 +137,8 @@ fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
     }
 }
 
-/// A domain has one PDC. Two are refused where both browse from the start, and else remarked: a scenario about
-/// names may be about that very conflict.
+/// A domain has one PDC. Two are refused where both browse from the start, and else remarked: a scenario
+/// about names may be about that very conflict.
 fn two_primaries(build: &mut Build<'_>) {
     let (plan, mut first, mut told) = (&build.plan, BTreeMap::new(), BTreeSet::new());
     let is_master =

@@ -47,8 +47,8 @@ pub(super) struct BrowserNews(pub u8, pub AtBrowser);
 pub(super) enum AtBrowser {
     /// It has another post, or is gone.
     Post(Option<BrowserPost>),
-    /// It calls for an election.
-    Election(ElectionCause),
+    /// It calls for an election in this domain.
+    Election(NetbiosName, ElectionCause),
     /// It has sent a frame in a datagram of so many bytes.
     Sent(FrameKind, usize),
     /// It has fetched the lists of this browser, or has failed to.

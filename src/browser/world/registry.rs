@@ -17,7 +17,7 @@ const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
 const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
 
 /// A value that has no effect: its key, its name, and why.
-type PassedOver = (&'static str, &'static str, String);
+type IdleValue = (&'static str, &'static str, String);
 
 /// The settings that the service starts with.
 pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
@@ -40,7 +40,7 @@ pub(super) fn check_values(build: &mut Build<'_>, plan: &BrowserPlan, said: &Val
     }
 }
 
-fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<PassedOver>) {
+fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IdleValue>) {
     let (mut profile, mut passed) = (plan.config.profile.clone(), Vec::new());
     macro_rules! take {
         ($key:ident, $of:ident: $($name:ident => $field:ident = $value:expr;)*) => {$(

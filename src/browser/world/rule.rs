@@ -75,7 +75,7 @@ impl Witness for MasterWitness {
             AtBrowser::Post(Some(post)) => Some(format!("{host} is {}", role_in_words(post))),
             AtBrowser::Post(None) => Some(format!("{host} is gone")),
             AtBrowser::Listed(..) => Some(format!("the list of {host} changes")),
-            AtBrowser::Election(_) | AtBrowser::Sent(..) | AtBrowser::Fetched(..) => None,
+            AtBrowser::Election(..) | AtBrowser::Sent(..) | AtBrowser::Fetched(..) => None,
         }
     }
 }

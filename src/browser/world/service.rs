@@ -9,7 +9,7 @@ use crate::base::{Machine, Now, Outbox, RestingStream, SimTime, SpareOutbox};
 use crate::browser::fetch::{SESSION_PORT, SessionEvent};
 use crate::browser::{
     BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
-    BrowserOutput, DomainRole, ListKind,
+    BrowserOutput, DomainRole, ElectionCause, ListKind,
 };
 use crate::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use crate::registry::KeyPath;
@@ -178,7 +178,12 @@ impl BrowserService {
                 return desk.tell(What::Logged(LogEntry { name, ..log_entry(event) }));
             }
             BrowserObservation::ElectionWon => return,
-            BrowserObservation::Election(cause) => AtBrowser::Election(cause),
+            BrowserObservation::Election(cause) => {
+                AtBrowser::Election(self.plan.config.domain, cause)
+            }
+            BrowserObservation::ForeignElection(of) => {
+                AtBrowser::Election(of, ElectionCause::ClientUnanswered)
+            }
             BrowserObservation::Listed(kind, changes) => AtBrowser::Listed(kind, changes),
             BrowserObservation::Fetched(from, outcome) => AtBrowser::Fetched(from, outcome),
             BrowserObservation::Sent(kind, bytes) => AtBrowser::Sent(kind, bytes),
@@ -241,7 +246,9 @@ impl Service for BrowserService {
         let Heard { broadcast, bytes, .. } = *heard;
         for adapter in 0..self.adapters.len() as u8 {
             let (interface, _, address) = self.adapters[usize::from(adapter)].at;
-            if if broadcast { desk.reaches(heard, interface) } else { address == *heard.to.ip() } {
+            let arrives =
+                if broadcast { desk.reaches(heard, interface) } else { address == *heard.to.ip() };
+            if arrives {
                 self.tell(BrowserInput::Datagram { adapter, broadcast, bytes }, desk);
             }
         }

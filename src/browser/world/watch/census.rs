@@ -70,8 +70,9 @@ impl BrowserCensus {
         self.posts.get(&id).map(|(post, _)| post)
     }
 
-    pub(super) fn electorate_of(&mut self, id: BrowserId) -> Option<&mut WatchedElectorate> {
-        self.posts.get(&id).map(|&(_, place)| &mut self.electorates[place])
+    pub(super) fn watched(&mut self, is: &Electorate) -> &mut WatchedElectorate {
+        let place = self.place_of(is);
+        &mut self.electorates[place]
     }
 
     /// A browser has another post, or none. It leaves one electorate before it joins another.

@@ -51,7 +51,8 @@ impl Spells {
 impl Mastership {
     /// A browser is master from now on, or is not; `members` are counted already.
     pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
-        if if is_master { self.masters.insert(id) } else { self.masters.remove(&id) } {
+        let is_news = if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
+        if is_news {
             let place =
                 self.terms.iter().position(|(host, _)| *host == id.0).unwrap_or_else(|| {
                     self.terms.push((id.0, Spells::default()));
@@ -61,6 +62,10 @@ impl Mastership {
         }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);
+    }
+
+    pub(super) fn has_had_members(&self) -> bool {
+        !self.vacant.0.is_empty() || !self.terms.is_empty()
     }
 
     /// Somebody calls for an election or takes part in one. Returns whether none was going on.

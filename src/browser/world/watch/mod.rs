@@ -115,9 +115,15 @@ impl Watcher for BrowserWatch {
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
         let mut all = Vec::from_iter(&self.census.electorates);
+        // A client may have called for an election where the domain has nobody.
+        all.retain(|electorate| electorate.mastership.has_had_members());
         all.sort_by_key(|electorate| &electorate.is);
         self.draw(&all, out);
         self.overall(&all, end, out.under(Heading::Names));
+        for cause in self.elections.keys() {
+            let label = format!("browser elections, why: {}", cause.replace('-', " "));
+            out.labels.insert(BY_CAUSE.named(&[cause]), label);
+        }
         self.traffic(out.under(Heading::Network));
         for there in all.chunk_by(|a, b| a.is.subnet == b.is.subnet) {
             let name = &self.plan.subnets[there[0].is.subnet.index()].name;
@@ -135,8 +141,9 @@ impl BrowserWatch {
                 self.census.posted(at, id, new.as_ref());
                 return text;
             }
-            AtBrowser::Election(cause) => {
-                let electorate = self.census.electorate_of(id)?;
+            AtBrowser::Election(group, cause) => {
+                let own = self.census.post_of(id)?.electorate.clone();
+                let electorate = self.census.watched(&Electorate { group, ..own });
                 if electorate.mastership.elects(at) {
                     *self.elections.entry(word_of(cause)).or_default() += 1;
                     let of = electorate_in_words(&self.plan, &electorate.is);
@@ -147,7 +154,8 @@ impl BrowserWatch {
                 let sent = self.sent.entry(kind).or_default();
                 *sent = (sent.0 + 1, sent.1 + bytes as u64);
                 if kind == FrameKind::RequestElection {
-                    self.census.electorate_of(id)?.mastership.elects(at);
+                    let own = self.census.post_of(id)?.electorate.clone();
+                    self.census.watched(&own).mastership.elects(at);
                 }
             }
             AtBrowser::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
