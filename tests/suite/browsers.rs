@@ -250,17 +250,19 @@ fn each_sentence_of_q140064_fails_without_its_behaviour() {
 }
 
 #[test]
-fn an_idle_day_of_a_thousand_hosts_costs_its_frames_and_not_its_hours() {
+fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
     let rare = r#"host."desk-{1..1000}".browser={ announce = "6h", first_periods = [] }"#;
     let day = |hours: &str| {
         let (result, _) = shipped("idle-day", &[rare, "host.server.browser.backups_max=0", hours]);
-        let frames = result.measures.iter().filter(|it| it.name.starts_with("browser.frames."));
-        (result.events as f64, frames.map(|it| it.max).sum::<f64>())
+        (result.events as f64, figure(&result, "net.packets"))
     };
     let (morning, whole) = (day("duration=1h"), day("duration=24h"));
-    let (events, frames) = (whole.0 - morning.0, whole.1 - morning.1);
-    // A deadline and a packet each.
-    assert!(frames >= 3000.0 && events < 2.1 * frames, "{events} events for {frames} frames");
+    let (events, packets) = (whole.0 - morning.0, whole.1 - morning.1);
+    // A deadline and an arrival each.
+    assert!(
+        (3000.0..5000.0).contains(&packets) && events < 2.1 * packets,
+        "{events} for {packets}"
+    );
 }
 
 #[test]
