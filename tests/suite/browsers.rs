@@ -269,13 +269,14 @@ fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
 fn what_hosts_hear_of_each_other_grows_with_their_number() {
     let at_once = [r#"host."desk-{1..1000}".boot=0s..1s"#, "host.server.boot=off"];
     let dies = [r#"fault.it={ at = "20min", crash = "master-browser" }"#];
-    for story in [&[][..], &at_once, &dies] {
+    let samba =
+        [r#"host."desk-{1..1000}".profile=samba"#, r#"host."desk-{1..1000}".boot=120s..122s"#];
+    for story in [&[][..], &at_once, &dies, &samba] {
         let [few, many] = [50, 200].map(|hosts| {
             let size = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
             shipped("idle-day", &[&[&size, "duration=1h"], story].concat()).1
         });
-        println!("{story:?}: {few} wake-ups of 50 hosts, {many} of 200");
-        assert!(few > 250 && many < few * 5, "{story:?}");
+        assert!(few > 250 && many < few * 5, "{story:?}: {few} wake-ups, then {many}");
     }
 }
 

@@ -5,6 +5,7 @@ mod checks;
 mod conditions;
 pub mod mailslots;
 mod news;
+mod overhearing;
 mod plan;
 mod ports;
 mod registry;

@@ -1,6 +1,7 @@
 //! Ports 138 and 139 of a simulated host: [`BrowserHost`] on the simulated network, beside the host's NetBT.
 
 use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost, Electorate};
+use super::overhearing::Overhearing;
 use super::plan::BrowserPlan;
 use super::registry::configured;
 use super::sessions::SessionStreams;
@@ -20,7 +21,7 @@ use crate::sim::{
 };
 use crate::wire::browse::name_of;
 use crate::wire::datagram::PORT;
-use crate::wire::{NetbiosName, Suffix, name_service};
+use crate::wire::{NetbiosName, Suffix};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 
@@ -43,7 +44,7 @@ pub(super) struct BrowserService {
 #[derive(Debug)]
 struct BoundAdapter {
     at: Adapter,
-    overhears: bool,
+    overhearing: Overhearing,
     /// As it was last told; none before its browser has started.
     post: Option<BrowserPost>,
 }
@@ -158,8 +159,9 @@ impl BrowserService {
                 }
             }
             BrowserOutput::Overhear { adapter, on } => {
-                overhear(at(adapter).1, on, desk);
-                self.adapters[usize::from(adapter)].overhears = on;
+                let bound = &mut self.adapters[usize::from(adapter)];
+                bound.overhearing.is_wanted = on;
+                bound.overhearing.count(0, bound.at.1, desk);
             }
             BrowserOutput::Browsed { request, servers } => {
                 let shown = servers.map(|list| {
@@ -224,17 +226,13 @@ impl BrowserService {
         let Some(machine) = &self.machine else { return };
         for (adapter, bound) in (0..).zip(&self.adapters) {
             machine.topics(adapter).for_each(|topic| listen(bound.at.1, topic, open, desk));
-            overhear(bound.at.1, open && bound.overhears, desk);
+            bound.overhearing.apply(open, bound.at.1, desk);
         }
     }
 }
 
 fn listen(on: SubnetId, topic: NetbiosName, wants: bool, desk: &mut Desk<'_>) {
     desk.listen(on, PORT, *topic.as_bytes(), if wants { Ear::Member } else { Ear::Deaf });
-}
-
-fn overhear(on: SubnetId, wants: bool, desk: &mut Desk<'_>) {
-    [name_service::PORT, PORT].into_iter().for_each(|port| desk.overhear(on, port, wants));
 }
 
 impl Service for BrowserService {
@@ -257,7 +255,9 @@ impl Service for BrowserService {
 
     fn overheard(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
         for adapter in 0..self.adapters.len() {
-            if desk.reaches(heard, self.adapters[adapter].at.0) {
+            let bound = &mut self.adapters[adapter];
+            if desk.reaches(heard, bound.at.0) {
+                bound.overhearing.count(1, bound.at.1, desk);
                 self.tell(BrowserInput::Woken(adapter as u8), desk);
             }
         }
@@ -269,17 +269,25 @@ impl Service for BrowserService {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.machine.as_ref()?.next_deadline()
+        let rests = self.adapters.iter().filter_map(|it| it.overhearing.rests_until());
+        rests.chain(self.machine.as_ref()?.next_deadline()).min()
     }
 
     fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        for bound in self.adapters.iter_mut().filter(|it| it.overhearing.is_wanted) {
+            bound.overhearing.count(0, bound.at.1, desk);
+        }
         self.act(desk, BrowserHost::on_deadline);
     }
 
     fn boot(&mut self, desk: &mut Desk<'_>) {
         self.starts += 1;
         let chance = RestingStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
-        let bound = desk.adapters().map(|at| BoundAdapter { at, overhears: false, post: None });
+        let bound = desk.adapters().map(|at| BoundAdapter {
+            at,
+            overhearing: Overhearing::default(),
+            post: None,
+        });
         self.adapters = bound.take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
