@@ -5,7 +5,7 @@ use super::errands::Errands;
 use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::query::{Query, QueryOwner};
-use super::servers::{ServerChoice, at_least, tries_of};
+use super::servers::{ServerChoice, at_least};
 use super::types::{
     Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
 };
@@ -201,7 +201,7 @@ impl NbtClient {
 
     /// Whether the node asks servers at all, and may do so now.
     pub(super) fn can_ask(&self, now: SimTime) -> bool {
-        self.node_type() != NodeType::B && self.server_count() > 0 && self.choice.is_usable(now)
+        self.will_ask() && (self.config.profile.daemon.is_some() || !self.choice.pauses(now))
     }
 
     /// Whether the node will ask servers, now or later.
@@ -225,6 +225,12 @@ impl NbtClient {
         (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
     }
 
+    /// How many bits of an address are left behind those that it shares with the nearest adapter.
+    pub(super) fn bits_apart(&self, address: Ipv4Addr) -> u32 {
+        let own = self.address_at(self.adapter_near(address).into());
+        Ipv4Addr::BITS - (own.to_bits() ^ address.to_bits()).leading_zeros()
+    }
+
     /// By which procedure a name is looked up.
     pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
         let stays_local = self.config.profile.master_names_by_broadcast
@@ -239,8 +245,14 @@ impl NbtClient {
     /// the subnet can refuse one.
     pub(super) fn claims_as(&self, index: usize) -> NodeType {
         let name = &self.names[index].name;
+        let asks_subnet = match name.suffix() {
+            Suffix::LOCAL_MASTER => true,
+            // Only the server knows whether a domain has a master.
+            Suffix::DOMAIN_MASTER => false,
+            _ => self.config.profile.claims_on_subnet_too,
+        };
         match self.resolves_as(name) {
-            NodeType::H if name.suffix() == Suffix::LOCAL_MASTER => NodeType::M,
+            NodeType::H if asks_subnet => NodeType::M,
             usual => usual,
         }
     }
@@ -557,7 +569,7 @@ impl NbtClient {
     /// The wait of a name for its phase ended.
     fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
-        let tries = tries_of(&self.config.profile, !held.asks_server());
+        let tries = held.patience().tries(&self.config.profile);
         match held.phase {
             NamePhase::Idle => self.begin_due(index, now, out),
             // Windows broadcasts a release once, not three times as RFC 1002 5.1.1.4 has it (captured).

@@ -121,16 +121,16 @@ impl Identity {
     /// messenger, server, browser, Netlogon, local master, further services, the user.
     pub fn startup_names(&self) -> Vec<StartupName> {
         use NameUse::{Group, Unique};
-        let mut names = Vec::with_capacity(8 + self.extra.len());
-        let mut service = 0;
+        let mut names: Vec<StartupName> = Vec::with_capacity(8 + self.extra.len());
+        let mut service = 0u8;
         let mut start = |list: &[(NetbiosName, NameUse)], user: bool| {
-            names.extend(list.iter().map(|&(name, kind)| StartupName {
-                name,
-                kind,
-                service,
-                user,
-            }));
-            service += 1;
+            for &(name, kind) in list {
+                // Two services may want one name.
+                if names.iter().all(|own| own.name != name) {
+                    names.push(StartupName { name, kind, service, user });
+                }
+            }
+            service = service.saturating_add(1);
         };
         let computer = |suffix| (self.computer.with_suffix(suffix), Unique);
         let domain = |suffix, kind| (self.domain.with_suffix(suffix), kind);

@@ -20,6 +20,7 @@ mod errands;
 mod identity;
 mod lmhosts;
 mod name_table;
+mod patience;
 mod profile;
 mod proxy;
 mod query;
@@ -38,6 +39,7 @@ pub use choice::{OwnSubnet, choose_address};
 pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role, StartupName};
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsFlaw};
+pub use patience::NameDaemon;
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::QUERIES_MAX;
 pub use types::{

@@ -1,6 +1,7 @@
 //! The table of local names: what each is, how it stands, and what is being done about it.
 
 use super::identity::StartupName;
+use super::patience::Patience;
 use super::types::{NameState, NameUse, NbtOutput, Registrar};
 use crate::base::SimTime;
 use crate::wire::NetbiosName;
@@ -131,6 +132,16 @@ impl LocalName {
             self.phase,
             NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release
         )
+    }
+
+    /// How its request is waited for.
+    pub fn patience(&self) -> Patience {
+        match self.phase {
+            _ if !self.asks_server() => Patience::Broadcast,
+            _ if self.turns > 0 => Patience::PassedOn,
+            NamePhase::Refresh => Patience::Refresh,
+            _ => Patience::Change,
+        }
     }
 
     /// Whether the subnet is being asked for it.

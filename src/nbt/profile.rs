@@ -3,6 +3,7 @@
 //! Every field can be set on its own; the functions give the documented defaults. Numbers without an
 //! article are named as chosen in the field's comment.
 
+use super::patience::NameDaemon;
 use crate::base::SimDuration;
 
 /// How a client finds back to its configured primary server after it has moved to another one.
@@ -10,6 +11,8 @@ use crate::base::SimDuration;
 pub enum ReturnRule {
     /// It stays until the server in use fails.
     Never,
+    /// The primary counts as dead for this long; then it is in use again, unasked.
+    After(SimDuration),
     /// The configured primary is asked every `interval`, `tries` times; then not before a refresh is
     /// due (Q247559).
     Probe {
@@ -38,6 +41,10 @@ pub struct NbtProfile {
     pub server_timeout: SimDuration,
     /// Requests sent to one server before it counts as silent (NameSrvQueryCount).
     pub server_tries: u8,
+    /// Where requests differ from these two figures by who makes them.
+    pub daemon: Option<NameDaemon>,
+    /// An H-node claims its names on the subnet too, and holds them without a server (measured on nmbd 4.17).
+    pub claims_on_subnet_too: bool,
     /// Wait after a broadcast (BcastQueryTimeout).
     pub broadcast_timeout: SimDuration,
     /// Broadcasts of one request (BcastNameQueryCount).
@@ -76,6 +83,8 @@ pub struct NbtProfile {
     /// Refresh after this long whatever the server has granted; `None` refreshes at half the time to live.
     /// Windows for Workgroups does so every 16 minutes (Q153713).
     pub refresh_every: Option<SimDuration>,
+    /// A refresh comes after this long at the latest (measured on nmbd 4.17).
+    pub refresh_max: Option<SimDuration>,
     /// While any name has failed, all of them are refreshed at each sweep (Q164308). The article names no
     /// service pack; SP3 is taken, as for its neighbour.
     pub failure_refreshes_all: bool,
@@ -215,6 +224,8 @@ impl NbtProfile {
             label: "nt40",
             server_timeout: SimDuration::from_millis(1500),
             server_tries: 3,
+            daemon: None,
+            claims_on_subnet_too: false,
             broadcast_timeout: SimDuration::from_millis(750),
             broadcast_tries: 3,
             broadcasts_in_pairs: false,
@@ -231,6 +242,7 @@ impl NbtProfile {
             initial_refresh: SimDuration::from_secs(960),
             sweep: SimDuration::from_mins(10),
             refresh_every: None,
+            refresh_max: None,
             failure_refreshes_all: service_pack < 3,
             swaps_at_refresh: service_pack < 3,
             forgets_server_name: false,
@@ -316,11 +328,28 @@ impl NbtProfile {
         NbtProfile { label: "xp", status_padding: 54, ..NbtProfile::w2k() }
     }
 
-    /// Samba's nmbd 4.17 on its subnet, as measured. What it does when servers fail was not: that is as in
-    /// Windows 2000.
+    /// Samba 4.17 as measured: nmbd, and smbclient for the look-ups of programs (`docs/netbt.md`).
     pub fn samba() -> NbtProfile {
+        let (dead_time, round) = (SimDuration::from_mins(10), SimDuration::from_mins(20));
         NbtProfile {
             label: "samba",
+            server_timeout: SimDuration::from_secs(5),
+            server_tries: 4,
+            daemon: Some(NameDaemon {
+                refresh_tries: 1,
+                passed_on_tries: 2,
+                lingers: SimDuration::from_secs(2),
+                program_tries: 2,
+                program_timeout: SimDuration::from_secs(1),
+            }),
+            claims_on_subnet_too: true,
+            asks_next_on_negative: false,
+            return_rule: ReturnRule::After(dead_time),
+            wins_down: dead_time,
+            refresh_max: Some(round),
+            sweep: round,
+            initial_refresh: round * 8,
+            reclaims_after_ttl: false,
             broadcast_timeout: SimDuration::from_secs(2),
             broadcast_tries: 4,
             broadcasts_in_pairs: true,

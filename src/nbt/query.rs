@@ -1,6 +1,7 @@
 //! A look-up on its way: who waits for it, and where it stands.
 
 use super::name_table::ALL_ADAPTERS;
+use super::patience::Patience;
 use crate::base::SimTime;
 use crate::wire::NetbiosName;
 
@@ -72,6 +73,20 @@ impl Query {
             timer: SimTime::MAX,
             started: now,
         }
+    }
+
+    /// How its request is waited for.
+    pub fn patience(&self) -> Patience {
+        match self.phase {
+            QueryPhase::Broadcast => Patience::Broadcast,
+            _ if self.is_of_program() => Patience::ProgramQuery,
+            _ => Patience::ServiceQuery,
+        }
+    }
+
+    /// Whether a program of the user's waits for it.
+    pub fn is_of_program(&self) -> bool {
+        matches!(self.asker, QueryOwner::Program(_))
     }
 
     /// Whether one answer serves both.

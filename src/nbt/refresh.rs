@@ -36,6 +36,7 @@ impl NbtClient {
     fn refresh_wait(&self) -> Option<SimDuration> {
         let profile = &self.config.profile;
         let usual = profile.refresh_every.or_else(|| self.lowest_ttl().map(|ttl| ttl / 2));
+        let usual = usual.into_iter().chain(profile.refresh_max).min();
         // Q164308: one name that failed puts all of them into the retry.
         let failed = |held: &LocalName| held.state == NameState::Conflict || held.is_by_broadcast();
         match profile.failure_refreshes_all && self.names.iter().any(failed) {
@@ -132,6 +133,9 @@ impl NbtClient {
 
     /// Time to see whether the configured primary is back: refreshes one name there.
     pub(super) fn probe_due(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if let ReturnRule::After(_) = self.config.profile.return_rule {
+            return self.use_server(0, now, out);
+        }
         self.choice.spend_probe(self.config.profile.return_rule, now);
         if !self.can_ask(now) {
             return;

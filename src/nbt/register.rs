@@ -6,7 +6,7 @@
 use super::client::NbtClient;
 use super::name_table::{NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
-use super::servers::{ServerStanding, wait_after};
+use super::servers::ServerStanding;
 use super::types::{NameState, NbtOutput, Registrar};
 use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::name_service::compose::{self, Claim};
@@ -98,7 +98,7 @@ impl NbtClient {
     pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
-        held.timer = now + wait_after(profile, !held.asks_server(), held.tries);
+        held.timer = now + held.patience().wait_after(held.tries, profile);
         let held = &self.names[index];
         let multihomed = !self.addresses_of(index).1.is_empty();
         let write = match held.phase {

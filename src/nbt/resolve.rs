@@ -4,7 +4,7 @@
 use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
-use super::servers::{ServerStanding, tries_of, wait_after};
+use super::servers::ServerStanding;
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
 use crate::wire::name_calls::NameReply;
@@ -68,7 +68,8 @@ impl NbtClient {
     }
 
     fn query_servers(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.can_ask(now) {
+        let pauses = self.queries[index].is_of_program() && self.choice.pauses(now);
+        if self.can_ask(now) && !pauses {
             self.queries[index].turns = 0;
             self.queries[index].asked = true;
             self.ask(index, Some(self.choice.current), now, out);
@@ -92,7 +93,7 @@ impl NbtClient {
         let (query, config) = (&mut self.queries[index], &self.config);
         let to_all = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
-        query.timer = now + wait_after(&config.profile, to_all, query.tries);
+        query.timer = now + query.patience().wait_after(query.tries, &config.profile);
         let Query { id, name, server, adapter, .. } = *query;
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
         match to_all {
@@ -104,7 +105,8 @@ impl NbtClient {
     /// The wait of a query ended.
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
-        let tries = tries_of(&self.config.profile, query.phase == QueryPhase::Broadcast);
+        let tries = query.patience().tries(&self.config.profile);
+        let asks_one = self.config.profile.daemon.is_some() && !query.is_of_program();
         let asks_next = self.procedure_of(index) == NodeType::M;
         match query.phase {
             QueryPhase::Wait => self.query_next(index, now, out),
@@ -113,6 +115,7 @@ impl NbtClient {
                 self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out)
             }
             _ if query.tries < tries => self.send_query(index, now, out),
+            QueryPhase::Ask if asks_one => self.servers_are_through(index, now, out),
             QueryPhase::Ask => self.query_unanswered(index, now, out),
             QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
             QueryPhase::Broadcast => self.not_found(index, now, out),
@@ -220,8 +223,12 @@ impl NbtClient {
                 out.push(NbtOutput::Resolved { request, name, resolution, source, started })
             }
             QueryOwner::Service(request) => {
-                let addresses = resolution.addresses(out).collect();
+                let mut addresses = Vec::from_iter(resolution.addresses(out));
                 let group = matches!(resolution, Resolution::Found { group: true, .. });
+                if !group {
+                    // Services take the first: of a multihomed host, a card on their own subnet (Q161425).
+                    addresses.sort_by_key(|&address| self.bits_apart(address));
+                }
                 let by_broadcast = match source {
                     Answered::Cache => {
                         self.cache.get(&name, now).is_some_and(|entry| entry.by_broadcast)

@@ -1,10 +1,10 @@
 //! Which server is in use, and the way back to the configured primary.
 //!
 //! States: at the configured primary; at another server, probing the primary; at another server, waiting
-//! for the next refresh (Q247559, Q155501). Promised: the choice changes only when a server answers, or
-//! when the server in use falls silent on a query.
+//! for the next refresh (Q247559, Q155501). Promised: the choice changes only when a server answers,
+//! when the server in use falls silent on a query, or by [`ReturnRule::After`].
 
-use super::profile::{NbtProfile, ReturnRule};
+use super::profile::ReturnRule;
 use crate::base::{SimDuration, SimTime};
 
 /// Where the client stands with its servers.
@@ -29,7 +29,7 @@ pub(super) struct ServerChoice {
     pub given_up: bool,
     /// Refresh attempts since the last answer, for [`ReturnRule::Cycle`].
     pub attempts: u8,
-    /// When the primary is probed next.
+    /// When the primary is probed next, or taken back unasked.
     pub probe_at: SimTime,
     /// No server is asked before this time.
     pub down_until: SimTime,
@@ -48,9 +48,9 @@ impl ServerChoice {
         }
     }
 
-    /// Whether servers may be asked now.
-    pub fn is_usable(&self, now: SimTime) -> bool {
-        !self.given_up && now >= self.down_until
+    /// Whether all servers were silent too short a time ago.
+    pub fn pauses(&self, now: SimTime) -> bool {
+        now < self.down_until
     }
 
     /// Every server has been silent.
@@ -72,6 +72,7 @@ impl ServerChoice {
                 self.probe_at = now + at_least(interval);
             }
             ReturnRule::Probe { .. } => self.hold(),
+            ReturnRule::After(time) => self.probe_at = now + at_least(time),
             ReturnRule::Never | ReturnRule::Cycle { .. } => {
                 self.standing = ServerStanding::Primary;
                 self.probe_at = SimTime::MAX;
@@ -104,20 +105,6 @@ impl ServerChoice {
     fn hold(&mut self) {
         self.standing = ServerStanding::Hold;
         self.probe_at = SimTime::MAX;
-    }
-}
-
-/// How often a request is broadcast, or sent to a server.
-pub(super) fn tries_of(profile: &NbtProfile, broadcast: bool) -> u8 {
-    if broadcast { profile.broadcast_tries } else { profile.server_tries }
-}
-
-/// How long an answer is waited for after a request was sent so many times.
-pub(super) fn wait_after(profile: &NbtProfile, broadcast: bool, sent: u8) -> SimDuration {
-    match broadcast {
-        true if profile.broadcasts_in_pairs && sent.is_multiple_of(2) => SimDuration::ZERO,
-        true => at_least(profile.broadcast_timeout),
-        false => at_least(profile.server_timeout),
     }
 }
 

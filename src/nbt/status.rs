@@ -3,8 +3,8 @@
 
 use super::client::NbtClient;
 use super::errands::{StatusPurpose, StatusRequest};
+use super::patience::Patience;
 use super::resolve::QUERIES_MAX;
-use super::servers::{tries_of, wait_after};
 use super::types::NbtOutput;
 use crate::base::{Outbox, SimTime};
 use crate::wire::name_calls::{FoundDomainMaster, NameReply};
@@ -48,11 +48,11 @@ impl NbtClient {
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let Some(errands) = &mut self.errands else { return };
         let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
-        if status.tries >= tries_of(profile, false) {
+        if status.tries >= Patience::ServiceQuery.tries(profile) {
             return self.end_status(index, Vec::new(), now, out);
         }
         status.tries += 1;
-        status.timer = now + wait_after(profile, false, status.tries);
+        status.timer = now + Patience::ServiceQuery.wait_after(status.tries, profile);
         let StatusRequest { id, name, address, .. } = *status;
         if self.has_address(address) {
             return self.end_status(index, self.status_names(), now, out);

@@ -80,9 +80,6 @@ pub enum StaticError {
     },
 }
 
-/// Suffixes of the names that stand for a computer (Q172734).
-const COMPUTER: &[Suffix] = &[Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER];
-
 impl StaticType {
     /// The kind of record it creates.
     pub const fn kind(self) -> NameKind {
@@ -97,13 +94,13 @@ impl StaticType {
     /// The suffixes of the names it creates in this version.
     pub fn suffixes(self, version: WinsVersion) -> &'static [Suffix] {
         match self {
-            StaticType::Unique | StaticType::Multihomed => COMPUTER,
+            StaticType::Unique | StaticType::Multihomed => &Suffix::OF_COMPUTER,
             StaticType::Group => &[Suffix::BROWSER_ELECTIONS],
             StaticType::DomainName => &[Suffix::DOMAIN_CONTROLLERS],
             StaticType::InternetGroup if version < WinsVersion::Nt40 => {
                 &[Suffix::DOMAIN_CONTROLLERS]
             }
-            StaticType::InternetGroup => COMPUTER,
+            StaticType::InternetGroup => &Suffix::OF_COMPUTER,
         }
     }
 

@@ -14,7 +14,7 @@ use super::server::WinsServer;
 use crate::base::{Now, Outbox};
 use crate::wire::name_service::compose::Responder;
 use crate::wire::name_service::{
-    ENTRIES_MAX, NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
+    NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
 };
 use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -87,13 +87,13 @@ impl WinsServer {
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
     }
 
-    /// The holders of all 1B names, if that is the question.
+    /// The holders of all 1B names of its scope, if that is the question.
     fn masters_asked_for(&mut self, question: &Question, now: Now) -> Vec<NbEntry> {
-        if question.name != NetbiosName::ALL_DOMAIN_MASTERS || !question.scope.is_none() {
+        if question.name != NetbiosName::ALL_DOMAIN_MASTERS {
             return Vec::new();
         }
         let flags = NbFlags::new(false, NodeType::B);
-        let masters = self.domain_masters(now).iter().take(ENTRIES_MAX);
+        let masters = self.domain_masters(&question.scope, now).iter();
         masters.map(|&(_, address)| NbEntry { flags, address }).collect()
     }
 

@@ -17,8 +17,8 @@ use super::replication::Replication;
 use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
 use crate::base::{Machine, Now, Outbox, SimTime, Stream, earliest};
-use crate::wire::NetbiosName;
 use crate::wire::name_service::{NamePacket, Opcode};
+use crate::wire::{NetbiosName, ScopeId};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -108,9 +108,9 @@ impl WinsServer {
         &self.replication
     }
 
-    /// Every active 1B name without scope and the address of its holder, at most three minutes old.
-    pub fn domain_masters(&mut self, now: Now) -> &[(NetbiosName, Ipv4Addr)] {
-        self.masters.at(&self.core, now)
+    /// Every active 1B name of a scope and the address of its holder, at most three minutes old.
+    pub fn domain_masters(&mut self, scope: &ScopeId, now: Now) -> &[(NetbiosName, Ipv4Addr)] {
+        self.masters.at(&self.core, scope, now)
     }
 
     /// Challenges under way.

@@ -72,6 +72,8 @@ pub enum NameError {
 }
 
 impl Suffix {
+    /// Those that the name of a computer stands for: 00, 03 and 20 (Q172734).
+    pub const OF_COMPUTER: [Suffix; 3] = [Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER];
     /// Workstation service of a computer, or (as a group) a domain or workgroup.
     pub const WORKSTATION: Suffix = Suffix(0x00);
     /// Messenger service: computer or logged-on user.

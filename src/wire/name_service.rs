@@ -261,6 +261,7 @@ impl Rcode {
 impl Flags {
     const RESPONSE: u16 = 0x8000;
     const AUTHORITATIVE: u16 = 0x0400;
+    const TRUNCATED: u16 = 0x0200;
     const RECURSION_DESIRED: u16 = 0x0100;
     const RECURSION_AVAILABLE: u16 = 0x0080;
     const BROADCAST: u16 = 0x0010;

@@ -1,6 +1,6 @@
 //! The NetBT client in scenarios: what its registry says, scopes at servers, and mistakes in its settings.
 
-use crate::lab::{holds, plan, run};
+use crate::lab::{figure, holds, plan, run};
 use winstorm::scenario::load_file;
 
 const SITE: &str = r#"
@@ -116,7 +116,7 @@ expect = [
 fn mistakes_are_named() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let write = |name, text: &str| std::fs::write(folder.path().join(name), text).expect("written");
-    write("one", "#INCLUDE C:\\etc\\two");
+    write("one", "#INCLUDE C:\\ETC\\TWO");
     write("two", "10.2.0.20 FILES\n#INCLUDE one");
     for (keys, says) in [
         ("nbt.lmhosts = 'one'", "the includes loop: `one` includes `two` includes `one`"),
@@ -137,10 +137,83 @@ fn mistakes_are_named() {
 fn what_has_no_effect_is_noted() {
     for (keys, says) in [
         ("lmhosts = ['10.2.0.20 FILES #pre']", "`#pre` begins a comment: the keyword is `#PRE`"),
+        (
+            r#"lmhosts = ['10.2.0.20 "CORP  \0x1b"']"#,
+            r"`\0x1b` is no suffix here: pad the name to 15 characters",
+        ),
+        ("swaps_for_each_name = true", "`swaps_for_each_name` has no effect: it is no M-node"),
+        ("typed_servers_make_h = true", "`typed_servers_make_h` has no effect: it takes no lease"),
         ("proxy = true", "`proxy` has no effect: it has no WINS server"),
         ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
     ] {
         let plan = plan(&format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}"));
         assert!(plan.notes.iter().any(|note| note.message == says), "{keys}");
+    }
+}
+
+#[test]
+fn look_ups_are_judged_with_scopes_and_lmhosts_in_mind() {
+    let hosts = "
+host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
+host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' } }]";
+    for (keys, name, failed_and_wrong) in [
+        ("scope = 'X'", "DATA#20", [0.0, 0.0]),
+        ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),
+        ("scope = 'TYPO', lmhosts = ['10.1.0.77 DATA']", "DATA#20", [0.0, 1.0]),
+        ("scope = 'X', lmhosts = ['10.2.0.20 FILES']", "files", [0.0, 1.0]),
+        ("lmhosts = ['10.2.0.99 UNIX']", "UNIX#00", [0.0, 0.0]),
+    ] {
+        let text = format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}{hosts}")
+            .replace("ASKED", name);
+        assert!(plan(&text).notes.is_empty(), "{keys}");
+        let result = run(&text);
+        assert_eq!(
+            ["lookup.failed", "lookup.wrong"].map(|what| figure(&result, what)),
+            failed_and_wrong,
+            "{keys}"
+        );
+    }
+}
+
+#[test]
+fn a_primary_that_cannot_be_told_of_a_promotion_stays_one() {
+    let text = "
+domain.corp = 'CORP'
+host.pdc = { on = 'office', nbt = { domain = 'corp', role = 'pdc' } }
+host.bdc = { on = 'hall', nbt = { domain = 'corp', role = 'bdc' } }
+step = [{ at = '5min', promote = 'bdc' }]
+expect = [{ always = 'one', from = '15min', one_holder = 'CORP#1B' }]";
+    for (fault, is_told) in [
+        ("pause = 'files'", true),
+        ("pause = 'pdc'", false),
+        ("partition = ['office', 'hall']", false),
+    ] {
+        let fault = format!("fault = [{{ at = '4min', lasts = '3min', {fault} }}]");
+        assert_eq!(holds(&run(&format!("{SITE}{fault}{text}")), "one"), is_told, "{fault}");
+    }
+}
+
+#[test]
+fn a_name_that_is_wanted_twice_is_claimed_once() {
+    let names = |services| {
+        let text = format!("{SITE}host.desk = {{ on = 'office', nbt.services = {services} }}");
+        figure(&run(&text), "client.names_registered")
+    };
+    assert_eq!(names("['iis', 'iis']"), names("['iis']"));
+}
+
+#[test]
+fn more_domains_than_wins_can_list_are_noted() {
+    let domain = |n| {
+        format!(
+            "domain.d{n} = 'D{n}'\nhost.p{n} = {{ on = 'hall', nbt.domain = 'd{n}', nbt.role = 'pdc' }}\n"
+        )
+    };
+    for (count, notes) in [(82, 0), (83, 1)] {
+        assert_eq!(
+            plan(&format!("{SITE}{}", String::from_iter((0..count).map(domain)))).notes.len(),
+            notes
+        );
     }
 }

@@ -53,3 +53,14 @@ fn counting_what_nobody_sends_is_a_mistake() {
     let expect = "[[expect]]\nnever = 'none'\nreceived_datagrams = { hosts = 'b', to = '*' }";
     outcome(expect, &[TO_GROUP]);
 }
+
+#[test]
+fn of_two_cards_the_near_one_is_sent_to() {
+    let far_first = "profile = 'w2k'
+        nbt.lmhosts = ['10.2.0.77 TWO #PRE #MH', '10.1.0.77 TWO #PRE #MH']
+        [host.two]
+        on = 'south'
+        address = '10.2.0.77'
+        also_on = { north = '10.1.0.77' }";
+    assert_eq!(outcome(far_first, &["to = 'two'"]), [1.0, 0.0, 0.0]);
+}

@@ -1,12 +1,13 @@
 //! From the text of a file and of those that it includes to a table.
 
+use super::run::MappingRun;
 use super::table::{FileServer, Lmhosts, LmhostsPart};
-use crate::wire::lmhosts::{LmhostsLine, read_lines};
+use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsLine, read_lines};
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Files that one table is made of, each inclusion counted. Chosen: sites have a handful.
+/// Files that are opened for one table, each attempt counted. Chosen: sites have a handful.
 const FILES_MAX: usize = 64;
 
 /// A file as it was read.
@@ -40,7 +41,8 @@ impl Lmhosts {
         let mut loader = LmhostsLoader {
             open,
             within: Vec::new(),
-            files: 0,
+            files: 1,
+            lines: 0,
             preloaded: BTreeMap::new(),
             flaws: Vec::new(),
         };
@@ -53,6 +55,8 @@ struct LmhostsLoader<F> {
     /// The files that are being read, the outermost first.
     within: Vec<String>,
     files: usize,
+    /// Lines of all files so far.
+    lines: usize,
     /// The lines with `#PRE` so far.
     preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
     flaws: Vec<LmhostsFlaw>,
@@ -65,7 +69,7 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
             self.flaws.push(flaw(error.line, error.mistake.to_string()));
             Vec::new()
         });
-        self.files += 1;
+        self.lines += lines.len();
         self.within.push(file.name.clone());
         let (mut parts, mut block) = (Vec::new(), None);
         for (line, read) in lines {
@@ -92,7 +96,12 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
                 if mapping.keywords.preload {
                     self.preloaded.insert(mapping.name, mapping.address);
                 }
-                parts.push(LmhostsPart::Mapping(mapping));
+                if !matches!(parts.last(), Some(LmhostsPart::Mappings(_))) {
+                    parts.push(LmhostsPart::Mappings(MappingRun::default()));
+                }
+                if let Some(LmhostsPart::Mappings(run)) = parts.last_mut() {
+                    run.push(mapping);
+                }
             }
             LmhostsLine::Include(path) => {
                 let file = (self.server_of(&path)?, self.include(&path)?);
@@ -122,6 +131,10 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         if self.files >= FILES_MAX {
             return Err(format!("the table is made of more than {FILES_MAX} files"));
         }
+        if self.lines > LMHOSTS_LINES_MAX {
+            return Err(format!("the table has more than {LMHOSTS_LINES_MAX} lines already"));
+        }
+        self.files += 1;
         let file = (self.open)(path)?;
         if let Some(first) = self.within.iter().position(|name| *name == file.name) {
             let round = self.within[first..].join("` includes `");

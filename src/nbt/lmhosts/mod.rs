@@ -7,6 +7,7 @@
 
 mod consult;
 mod load;
+mod run;
 pub(super) mod table;
 
 pub use load::{LmhostsFile, LmhostsFlaw};

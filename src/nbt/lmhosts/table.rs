@@ -1,5 +1,6 @@
 //! The lines of a file with those that it includes, and what they say of a name.
 
+use super::run::MappingRun;
 use crate::nbt::cache::{ADDRESSES_MAX, CacheEntry};
 use crate::nbt::profile::NbtProfile;
 use crate::wire::lmhosts::LmhostsMapping;
@@ -13,7 +14,7 @@ pub struct Lmhosts(pub(super) Vec<LmhostsPart>);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LmhostsPart {
-    Mapping(LmhostsMapping),
+    Mappings(MappingRun),
     /// Files of which the first that can be read counts, each with its server unless it is local. A plain
     /// `#INCLUDE` is a choice of one.
     Alternates(Vec<(Option<FileServer>, Lmhosts)>),
@@ -32,8 +33,8 @@ impl Lmhosts {
     /// Every mapping, of all alternates too.
     pub fn mappings(&self) -> Vec<LmhostsMapping> {
         let mut all = Vec::new();
-        let _ = self.walk(true, &|_| Some(true), &mut |mapping| {
-            all.push(*mapping);
+        let _ = self.walk(true, &|_| Some(true), &mut |run| {
+            all.extend(run.lines.iter().map(|&(line, _)| line));
             Continue(())
         });
         all
@@ -52,13 +53,14 @@ impl Lmhosts {
         reaches: Reaches<'_>,
     ) -> Option<CacheEntry> {
         let (mut found, mut room) = (MatchingLines::default(), profile.preloads_max);
-        let is_preloaded =
-            [Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER].contains(&name.suffix());
-        let _ = self.walk(profile.reads_all_alternates, reaches, &mut |mapping| {
-            if mapping.keywords.preload && room > 0 {
-                room -= 1;
-                found.take(mapping, name, is_preloaded, profile);
+        let is_preloaded = Suffix::OF_COMPUTER.contains(&name.suffix());
+        let _ = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
+            for (line, above) in run.mentioning(name) {
+                if line.keywords.preload && *above < room {
+                    found.take(line, name, is_preloaded, profile);
+                }
             }
+            room = room.saturating_sub(run.preloads);
             Continue(())
         });
         found.entry(name, profile)
@@ -75,8 +77,10 @@ impl Lmhosts {
         reaches: Reaches<'_>,
     ) -> Result<Option<CacheEntry>, FileServer> {
         let mut found = MatchingLines::default();
-        let end = self.walk(profile.reads_all_alternates, reaches, &mut |mapping| {
-            let is_all = found.take(mapping, name, !name.suffix().is_of_domain(), profile);
+        let any_suffix = !name.suffix().is_of_domain();
+        let end = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
+            let is_all =
+                run.mentioning(name).any(|(line, _)| found.take(line, name, any_suffix, profile));
             if is_all { Break(None) } else { Continue(()) }
         });
         end.break_value().flatten().map_or(Ok(found.entry(name, profile)), Err)
@@ -86,12 +90,12 @@ impl Lmhosts {
         &self,
         all_alternates: bool,
         reaches: Reaches<'_>,
-        visit: &mut dyn FnMut(&LmhostsMapping) -> Walked,
+        visit: &mut dyn FnMut(&MappingRun) -> Walked,
     ) -> Walked {
         for part in &self.0 {
             let files = match part {
-                LmhostsPart::Mapping(mapping) => {
-                    visit(mapping)?;
+                LmhostsPart::Mappings(run) => {
+                    visit(run)?;
                     continue;
                 }
                 LmhostsPart::Alternates(files) => files,

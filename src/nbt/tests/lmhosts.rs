@@ -88,6 +88,29 @@ fn includes_that_double_at_every_level_come_to_an_end() {
     assert!(flaws.iter().any(|flaw| flaw.ends_with("more than 64 files")));
 }
 
+#[test]
+fn includes_that_fail_and_long_files_use_up_the_bounds_too() {
+    let (_, flaws) = load(&[&"#INCLUDE 0\n".repeat(200)]);
+    assert_eq!(flaws.iter().filter(|flaw| flaw.contains("loop")).count(), 63);
+    let (_, flaws) =
+        load(&[&"#INCLUDE 1\n".repeat(3), &"#BEGIN_ALTERNATE\n#END_ALTERNATE\n".repeat(25_000)]);
+    assert_eq!(flaws, ["0:3: the table has more than 100000 lines already"]);
+}
+
+#[test]
+fn room_for_preloads_is_counted_across_includes() {
+    let files = [
+        "10.0.0.9 A #PRE\n#INCLUDE 1\n10.0.0.9 C #PRE\n10.0.0.9 D #PRE",
+        "10.0.0.9 X\n10.0.0.9 B #PRE",
+    ];
+    let mut rig = client(&files, NodeType::H, Does::Knows(THIRD));
+    Arc::make_mut(&mut rig.client.config).profile.preloads_max = 3;
+    assert_eq!(
+        ["B", "C", "D"].map(|text| rig.resolve(name(text)).1),
+        [OTHER, OTHER, THIRD].map(Some)
+    );
+}
+
 proptest! {
     #[test]
     fn whatever_the_files_say_a_look_up_ends_once(

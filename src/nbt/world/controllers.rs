@@ -2,6 +2,7 @@
 
 use super::promised::Given;
 use super::steps::mute;
+use super::truth::connects;
 use crate::nbt::Role;
 use crate::scenario::document::Item;
 use crate::scenario::grammar::Kind::Ref;
@@ -12,8 +13,8 @@ use crate::wire::Suffix;
 
 pub(super) const PROMOTE: Word<Step> = word(
     key("promote", Ref("host"), "A backup controller becomes the primary one."),
-    "An administrator promotes it in Server Manager. A primary that is on becomes a backup; one that is off \
-     comes back as a second primary.",
+    "An administrator promotes it in Server Manager. The primary becomes a backup, unless it is off, stands \
+     still or is out of reach: then it comes back as a second primary.",
     |build, entry| {
         let host = controller(build, &entry.node)?;
         let members = build.plan.members_of(build.plan.nbt_of(host)?.domain?);
@@ -25,7 +26,8 @@ pub(super) const PROMOTE: Word<Step> = word(
         };
         let step = Step::at_each(&[host], says, why, move |host, stage| {
             for &other in &others {
-                if is_primary(other, stage.world) {
+                let reaches = |(_, _, address)| connects(host, address, stage.now(), stage.world);
+                if is_primary(other, stage.world) && stage.world.adapters(other.id()).any(reaches) {
                     stage.world.set_primary_controller(other.id(), false, stage.sched);
                 }
             }

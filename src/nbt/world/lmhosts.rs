@@ -1,7 +1,8 @@
 //! How a scenario gives a client its LMHOSTS file.
 //!
 //! Included files stand in the folder of the scenario: `\\PDC\public\hosts` is `PDC/public/hosts` there, or
-//! else just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`.
+//! else just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`. Windows ignores the case of a
+//! path, so each is also tried in small letters.
 
 use crate::nbt::{Lmhosts, LmhostsFile};
 use crate::scenario::Build;
@@ -35,10 +36,10 @@ impl Build<'_> {
             self.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.what));
         }
         for (file, text) in &texts {
-            for line in (1..).zip(text.lines()) {
-                if let Some(what) = misread(line.1.trim(), true) {
-                    self.out.remark(at_line(node, file, line, what));
-                }
+            let lines = (1..).zip(text.lines());
+            let doubts = lines.filter_map(|line| Some((line, misread(line.1.trim(), true)?)));
+            for (line, what) in doubts.take(FLAWS_SHOWN) {
+                self.out.remark(at_line(node, file, line, what));
             }
         }
         Some(Arc::new(table))
@@ -51,9 +52,10 @@ impl Build<'_> {
         places.dedup();
         let missing =
             || format!("there is no `{}` in the folder of the scenario", places.join("` or `"));
-        let name = places.iter().find(|place| self.has_file(place)).ok_or_else(missing)?;
-        let text = self.read_file(&text_node(name, span), "").ok_or_else(missing)?;
-        Ok(LmhostsFile { name: name.clone(), text })
+        let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
+        let name = spellings.find(|place| self.has_file(place)).ok_or_else(missing)?;
+        let text = self.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
+        Ok(LmhostsFile { name, text })
     }
 }
 

@@ -9,7 +9,7 @@ use crate::cluster::ResourceId;
 use crate::cluster::world::plan::ClusterRef;
 use crate::nbt::NameUse;
 use crate::scenario::{Boot, Boots, HostRef, Plan};
-use crate::wire::NetbiosName;
+use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -131,7 +131,15 @@ impl Plan {
         }
         for file in self.by_group().filter_map(|(host, _)| self.nbt_of(host)?.lmhosts.as_ref()) {
             for line in file.mappings().iter().filter(|line| !line.name.suffix().is_of_domain()) {
-                tell(line.name, false, Err((line.address, SimTime::ZERO)));
+                let at = Err((line.address, SimTime::ZERO));
+                let suffixes =
+                    if line.exact { &[line.name.suffix()][..] } else { &Suffix::OF_COMPUTER };
+                for &suffix in suffixes {
+                    tell(line.name.with_suffix(suffix), false, at);
+                }
+                if let Some(group) = line.keywords.group {
+                    tell(group, true, at);
+                }
             }
         }
         for server in self.wins_servers() {

@@ -3,11 +3,12 @@
 
 use super::plan::DomainRef;
 use super::promised::NamesAsked;
+use crate::nbt::Role;
 use crate::net::SubnetId;
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::Table;
 use crate::scenario::{Build, Edits, HostRef};
-use crate::wire::name_service::NodeType;
+use crate::wire::name_service::{ENTRIES_MAX, NodeType};
 
 /// What a client does with its LMHOSTS file.
 const OF_LMHOSTS: &[&str] = &[
@@ -42,10 +43,26 @@ impl Build<'_> {
             }
         }
         for (host, table) in self.unchanging_hosts() {
+            // Its type, its servers and its switches stand in the registry too.
+            if self.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host)) {
+                continue;
+            }
             self.idle_at_client(host, table.inner("nbt"));
             self.idle_switches(host, table.inner("nbt"));
         }
         self.rival_masters();
+        self.domains_too_many();
+    }
+
+    /// More primary controllers than an answer to `*<1B>` has room for.
+    fn domains_too_many(&mut self) {
+        let is_primary = |host: &HostRef| {
+            self.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
+        };
+        let Some(host) = self.plan.host_refs().filter(is_primary).nth(ENTRIES_MAX) else { return };
+        let message = format!("browsers learn of {ENTRIES_MAX} domains at most from WINS");
+        let hint = "the list is one datagram here, where Windows uses RPC";
+        self.out.remark(Mistake::new(self.span_of(host), message).hint(hint));
     }
 
     /// Names that a host without NetBIOS is given.
@@ -84,10 +101,7 @@ impl Build<'_> {
     /// What a client is told of servers that it never asks, or of broadcasts that it never sends.
     fn idle_at_client(&mut self, host: HostRef, table: &Table) {
         let Some(nbt) = self.plan.nbt_of(host) else { return };
-        // Its type and its servers stand in the registry too.
-        let edits = self.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host));
         let (keys, why) = match nbt.node_type {
-            _ if edits => return,
             // A lease may bring servers.
             _ if nbt.plain.node_type.is_none()
                 && self.plan.hosts[host.index()].address.is_unspecified() =>
@@ -108,7 +122,11 @@ impl Build<'_> {
     /// Switches of something that a client does not have.
     fn idle_switches(&mut self, host: HostRef, table: &Table) {
         let Some(nbt) = self.plan.nbt_of(host) else { return };
-        let needs: [(bool, &[&str], &str); 5] = [
+        let has_lease = self.plan.hosts[host.index()].address.is_unspecified();
+        let may_be_m = nbt.node_type == NodeType::M || has_lease;
+        let needs: [(bool, &[&str], &str); 7] = [
+            (has_lease, &["typed_servers_make_h"], "it takes no lease"),
+            (may_be_m, &["swaps_for_each_name"], "it is no M-node"),
             (nbt.lmhosts.is_some(), OF_LMHOSTS, "it has no `lmhosts`"),
             (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
             (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
@@ -126,16 +144,14 @@ impl Build<'_> {
 
     /// Two holders of a domain's 1D name on one subnet: an election would have left one (Q102878).
     fn rival_masters(&mut self) {
-        let mut masters: Vec<(SubnetId, Option<DomainRef>, &str)> = Vec::new();
+        let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
         // One remark an entry.
         let mut told = None;
         for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
             let Some(nbt) = self.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };
             let (span, two) = (self.span_of(host), &own.name);
-            match masters
-                .iter()
-                .find(|(on, of, _)| *of == nbt.domain && own.address_on(*on).is_some())
-            {
+            let group = (nbt.domain, nbt.scope.clone().unwrap_or_default());
+            match masters.iter().find(|(on, of, _)| *of == group && own.address_on(*on).is_some()) {
                 _ if told == Some(span) => {}
                 Some((on, _, one)) => {
                     let subnet = &self.plan.subnets[on.index()].name;
@@ -146,7 +162,7 @@ impl Build<'_> {
                     self.out.remark(Mistake::new(span, message).hint(hint));
                     told = Some(span);
                 }
-                None => masters.extend(own.adapters().map(|(on, _)| (on, nbt.domain, &**two))),
+                None => masters.extend(own.adapters().map(|(on, _)| (on, group.clone(), &**two))),
             }
         }
     }

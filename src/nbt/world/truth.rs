@@ -11,6 +11,8 @@
 //!   included.
 //! - A unique name that was given to an address by hand may belong to a machine that the scenario does not
 //!   have, such as a printer: it is taken to be there. A group needs a member that really lives.
+//! - Only equal scopes talk (Q138449): an address of a host in another is wrong. A name that the client's
+//!   scope has a host for is not looked for in others.
 
 use super::promised::{Holders, LookupTarget};
 use crate::base::{SimTime, hash_bytes};
@@ -96,8 +98,8 @@ struct Inquiry<'a> {
 
 /// Whether a name stands for one machine.
 fn is_one_machines(target: &LookupTarget) -> bool {
-    let computer = [Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER];
-    target.resource.is_some() || target.host.is_some() && computer.contains(&target.name.suffix())
+    target.resource.is_some()
+        || target.host.is_some() && Suffix::OF_COMPUTER.contains(&target.name.suffix())
 }
 
 impl NameTruth {
@@ -126,7 +128,8 @@ impl NameTruth {
         let leads = |used: Ipv4Addr| match (target.host, address) {
             (Some(host), _) => {
                 let own = world.adapters(HostId(host.0)).any(|(.., own)| own == used);
-                own && is_best_way(client, host, used, now, world)
+                own && !is_in_other_scope(client, host, world)
+                    && is_best_way(client, host, used, now, world)
             }
             (None, Some(address)) => used == address || is_beside(used, address, world),
             (None, None) => false,
@@ -189,7 +192,7 @@ impl NameTruth {
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
             return LookupResult::Right;
         }
-        let expected = provided || holders.is_nobody() || somebody_holds(holders, asked);
+        let expected = provided || holders.is_nobody() || self.somebody_holds(holders, asked);
         let had = |address: &Ipv4Addr| {
             let past = |host: &HostRef| self.past.get(&host.0).is_some_and(|p| p.contains(address));
             let own =
@@ -197,26 +200,51 @@ impl NameTruth {
             holders.hosts.iter().any(|host| own(host) || past(host))
                 || holders.addresses.iter().any(|(own, ..)| own == address)
         };
+        let is_deaf = |address| {
+            host_at(address, asked.world)
+                .is_some_and(|host| is_in_other_scope(asked.client, host, asked.world))
+        };
         match (expected, &asked.used) {
             (true, None) => LookupResult::Failed,
-            (true, Some(used)) if had(used) => LookupResult::Stale,
+            (true, Some(used)) if had(used) && !is_deaf(*used) => LookupResult::Stale,
             (true, Some(_)) => LookupResult::Wrong,
             (false, None) => LookupResult::RightlyAbsent,
             (false, Some(_)) => LookupResult::Ghost,
         }
+    }
+
+    /// Whether anybody whom the client means holds the name now.
+    fn somebody_holds(&self, holders: &Holders, asked: &Inquiry<'_>) -> bool {
+        let scope = asked.world.host(asked.client.id()).netbios_scope();
+        let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
+            Some(nbt) => nbt.config().scope == scope,
+            None => {
+                self.plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default()
+                    == scope
+            }
+        };
+        let means_any = !holders.hosts.iter().any(|&host| shares_scope(host));
+        holders.hosts.iter().any(|&host| (means_any || shares_scope(host)) && holds(host, asked))
+            || holders
+                .addresses
+                .iter()
+                .any(|&(address, ..)| leads_to_holder(holders, address, asked))
     }
 }
 
 /// Whether whoever sends something to this address reaches a machine that holds the name. The answer for a
 /// normal group is a broadcast (Q130232): it reaches the members on the client's own subnet.
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) -> bool {
+    let is_deaf = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() {
         let near = |host: HostRef| asked.world.host(HostId(host.0)).subnet() == asked.subnet;
-        return holders.hosts.iter().any(|&host| near(host) && holds(host, asked));
+        return holders
+            .hosts
+            .iter()
+            .any(|&host| near(host) && !is_deaf(host) && holds(host, asked));
     }
-    let interface = asked.world.net.interface_at(address);
-    let host = interface.map(|interface| HostRef(asked.world.net.interface(interface).2.0));
-    match host {
+    match host_at(address, asked.world) {
+        Some(host) if is_deaf(host) => false,
         Some(host) if holds(host, asked) => {
             is_best_way(asked.client, host, address, asked.now, asked.world)
         }
@@ -233,15 +261,14 @@ fn is_given(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
         && given.any(|&(own, from, until)| own == address && from <= now && now < until)
 }
 
-/// Whether anybody holds the name now.
-fn somebody_holds(holders: &Holders, asked: &Inquiry<'_>) -> bool {
-    let given =
-        |&(address, ..): &(Ipv4Addr, SimTime, SimTime)| leads_to_holder(holders, address, asked);
-    holders.hosts.iter().any(|&host| holds(host, asked)) || holders.addresses.iter().any(given)
+/// Whether both run NetBT, and do not hear each other's names.
+fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
+    let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
+    scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other)
 }
 
 /// Whether a host can reach an address now, from any of its adapters.
-fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
+pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
         world.adapters(HostId(client.0)).any(|(from, ..)| world.net.connects(from, there, now))
     })
@@ -270,6 +297,10 @@ fn is_beside(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
     };
     let own = |host| world.adapters(host).any(|(.., own)| own == used);
     holder(used).is_some_and(|host| Some(host) == holder(address) && !own(host))
+}
+
+fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
+    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
 }
 
 fn is_up(host: HostRef, world: &World) -> bool {

@@ -80,7 +80,7 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     without {
         label: "the host's `profile`";
         broadcasts_in_pairs master_names_by_broadcast broadcasts_at_shutdown broadcast_ttl name_ttl
-        status_padding:
+        status_padding daemon claims_on_subnet_too refresh_max:
             "what tells one system from another on the wire";
         return_rule release_refresh pings_addresses:
             "as the version has it: no scenario was in need of another value";

@@ -153,7 +153,8 @@ fn the_list_of_domain_masters_is_up_to_three_minutes_old() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "NORTH#1B", Unique);
     bench.register(9, "PC", Unique);
-    let list = |bench: &mut Bench| bench.server.domain_masters(bench.now).to_vec();
+    let list =
+        |bench: &mut Bench| bench.server.domain_masters(&Default::default(), bench.now).to_vec();
     assert_eq!(list(&mut bench), [(name("NORTH#1B"), host(1))]);
     bench.register(2, "SOUTH#1B", Unique);
     bench.release(1, "NORTH#1B", false);
@@ -367,5 +368,35 @@ fn before_sp4_the_next_check_counts_from_the_end_of_the_last() {
         bench.wait(HOUR * 25);
         let second = bench.connects[1].0.0 / 1_000_000_000;
         assert_eq!(second, 44_000 + drift + 86_400, "SP{pack}");
+    }
+}
+
+#[test]
+fn the_list_of_domain_masters_is_of_one_scope_and_says_when_it_is_cut() {
+    let mut bench = Bench::new(nt40());
+    let sales = ScopeId::new(b"SALES").expect("a scope");
+    bench.register(100, "NORTH#1B", Unique);
+    for n in 1..=90 {
+        let claim = Claim {
+            id: n.into(),
+            name: &name(&format!("D{n}#1B")),
+            scope: &sales,
+            nb_flags: NbFlags::new(false, NodeType::H),
+            address: host(n),
+            ttl: 300_000,
+            broadcast: false,
+        };
+        let mut bytes = Vec::new();
+        compose::registration(&claim, &mut bytes);
+        bench.request(host(n), &bytes);
+    }
+    for (scope, count, is_cut) in [(ScopeId::none(), 1, false), (sales, 81, true)] {
+        let mut bytes = Vec::new();
+        compose::query(1, &crate::wire::NetbiosName::ALL_DOMAIN_MASTERS, &scope, false, &mut bytes);
+        bench.request(host(200), &bytes);
+        let bytes = &bench.sent.last().expect("an answer").bytes;
+        let record = NamePacket::decode(bytes).expect("a packet").answer.expect("a record");
+        assert_eq!((record.entries().len(), bytes[2] & 2 != 0), (count, is_cut));
+        assert!(bytes.len() <= 576 - 28);
     }
 }

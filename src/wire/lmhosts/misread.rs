@@ -1,9 +1,10 @@
-//! Comments that are nearly keywords (Q150800).
+//! Comments that are nearly keywords, and names whose suffix is in the wrong place (Q150800).
 
 use super::{split_name, split_word};
+use crate::wire::WrittenName;
 
-/// What is to be said of a comment that begins with a word like a keyword. Some keywords make a
-/// difference only `to_client`, not to an import.
+/// What is to be said of a comment that begins with a word like a keyword, or of a misplaced suffix.
+/// Some keywords make a difference only `to_client`, not to an import.
 pub fn misread(line: &str, to_client: bool) -> Option<String> {
     let of_client = |word: &str| {
         let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
@@ -16,7 +17,10 @@ pub fn misread(line: &str, to_client: bool) -> Option<String> {
     if let Some(word) = first.strip_prefix('#') {
         return Some(said(word, of_client(word)?));
     }
-    let (_, mut rest) = split_name(rest).ok()?;
+    let (name, mut rest) = split_name(rest).ok()?;
+    if let Some(suffix) = misplaced_suffix(name) {
+        return Some(format!("`\\0x{suffix}` is no suffix here: pad the name to 15 characters"));
+    }
     loop {
         let after = rest.strip_prefix('#')?;
         let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
@@ -27,6 +31,13 @@ pub fn misread(line: &str, to_client: bool) -> Option<String> {
         }
         rest = next;
     }
+}
+
+/// The digits of what ends a name like a suffix, but is not the 16th byte.
+fn misplaced_suffix(name: &str) -> Option<&str> {
+    let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
+    let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
+    (is_no_letter && name.parse::<WrittenName>().ok()?.suffix().is_none()).then_some(digits)
 }
 
 /// The keyword that a word nearly is, where it makes a difference.

@@ -5,8 +5,8 @@
 
 use super::codec::{FIRST_NAME, push_header, push_record_head};
 use super::{
-    CLASS_IN, Flags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode, Question, Rcode,
-    TYPE_A, TYPE_NB, TYPE_NBSTAT, TYPE_NS, TYPE_NULL,
+    CLASS_IN, ENTRIES_MAX, Flags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode,
+    Question, Rcode, TYPE_A, TYPE_NB, TYPE_NBSTAT, TYPE_NS, TYPE_NULL,
 };
 use crate::wire::name::{NetbiosName, ScopeId, first_level};
 use std::net::Ipv4Addr;
@@ -158,7 +158,7 @@ pub fn wack(
 }
 
 /// The positive answer to `question`, which came under this transaction id and these flags: RD is as it was
-/// asked (RFC 1002 4.2.1.1).
+/// asked, and TC says that not all entries fit into 576 bytes (RFC 1002 4.2.1.1).
 pub fn query_answer(
     question: &Question,
     (id, asked): (u16, Flags),
@@ -171,6 +171,10 @@ pub fn query_answer(
         .with_authoritative(true)
         .with_recursion_desired(asked.recursion_desired())
         .with_recursion_available(responder == Responder::Server);
+    let scope_len = question.scope.as_bytes().len() + usize::from(!question.scope.is_none());
+    let room = ENTRIES_MAX - scope_len.div_ceil(NbEntry::LEN);
+    let flags = flags.with(Flags::TRUNCATED, entries.len() > room);
+    let entries = &entries[..entries.len().min(room)];
     push_nb_answer(id, flags, &question.name, &question.scope, ttl, entries, out);
 }
 
