@@ -1,6 +1,7 @@
 //! What can break whatever protocols run: hosts, their clocks and disks, lines and routers. A file for each
 //! fault holds its key, how it is read and said, how it begins, and what its end undoes.
 
+mod block;
 mod clock_drift;
 mod clock_jump;
 mod crash;
@@ -38,6 +39,7 @@ pub static FAULTS: &[Word<Fault>] = &[
     link_down::LINK_DOWN,
     router_down::ROUTER_DOWN,
     partition::PARTITION,
+    block::BLOCK,
     loss::LOSS,
     delay::DELAY,
     duplicate::DUPLICATE,

@@ -26,7 +26,7 @@ static SIDES: Spec = spec(
 
 /// Whoever stands on these subnets at that moment, and these hosts, in order, wherever they are.
 #[derive(Default)]
-struct Side {
+pub(super) struct Side {
     subnets: Vec<SubnetId>,
     hosts: Vec<HostRef>,
 }
@@ -63,7 +63,7 @@ fn partition(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
 }
 
 impl Side {
-    fn read(build: &mut Build<'_>, node: &Item) -> Side {
+    pub(super) fn read(build: &mut Build<'_>, node: &Item) -> Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
@@ -82,13 +82,13 @@ impl Side {
         self.hosts.binary_search(&host).is_ok() || self.subnets.contains(&subnet)
     }
 
-    fn says(&self, words: &Words<'_>) -> String {
+    pub(super) fn says(&self, words: &Words<'_>) -> String {
         let hosts = (!self.hosts.is_empty()).then(|| words.hosts(&self.hosts));
         let subnets = self.subnets.iter().map(|&subnet| words.subnet(subnet));
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")
     }
 
-    fn members(&self) -> SideMembers {
+    pub(super) fn members(&self) -> SideMembers {
         SideMembers {
             subnets: self.subnets.clone(),
             hosts: self.hosts.iter().map(|host| ActorId(host.0)).collect(),

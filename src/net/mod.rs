@@ -31,7 +31,9 @@ pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
-pub use rules::{Impairment, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers};
+pub use rules::{
+    Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
+};
 pub use stream::{
     StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId, refuse,
 };

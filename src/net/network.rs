@@ -411,9 +411,12 @@ impl Network {
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        !self
-            .rules
-            .parts(&RuledPacket::between(self.interfaces[slot.from.0 as usize], listener), now)
+        if !self.rules.any_alive(now) {
+            return true;
+        }
+        let port = Some((self.packets.header(handle.0).destination.port(), true));
+        let between = RuledPacket::between(self.interfaces[slot.from.0 as usize], listener);
+        !self.rules.parts(&RuledPacket { port, ..between }, now)
     }
 
     #[inline(always)]
@@ -631,7 +634,8 @@ impl Network {
             // A broadcast inside a subnet is judged for each listener (`hears`).
             let concerned =
                 if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
-            let judged = RuledPacket { place, source, destination: (concerned, host) };
+            let port = Some((self.packets.header(index).destination.port(), is_broadcast));
+            let judged = RuledPacket { place, source, destination: (concerned, host), port };
             self.rules.judge(&judged, now, &mut verdict);
         }
         verdict

@@ -40,6 +40,8 @@ pub enum RuleEffect {
         /// Whether the way back is cut too.
         both_ways: bool,
     },
+    /// Some packets vanish as in a partition, and count as its drops.
+    Block(PacketFilter),
     /// Packets on some subnets or links fare worse.
     Impair {
         /// Which ones.
@@ -47,6 +49,19 @@ pub enum RuleEffect {
         /// How.
         how: Impairment,
     },
+}
+
+/// Which packets a firewall stops.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PacketFilter {
+    /// Those of these; `None` for everybody's.
+    pub from: Option<SideMembers>,
+    /// Those to these.
+    pub to: SideMembers,
+    /// Those to these ports; to any, if there are none.
+    pub ports: Vec<u16>,
+    /// Whether unicasts pass.
+    pub only_broadcasts: bool,
 }
 
 /// Subnets and hosts on one side of a partition.
@@ -110,6 +125,8 @@ pub(super) struct RuledPacket {
     pub(super) source: (SubnetId, ActorId),
     /// Subnet and, unless it is a broadcast or nobody's, host.
     pub(super) destination: (Option<SubnetId>, Option<ActorId>),
+    /// Its destination port, and whether it is a broadcast; `None` where any packet is meant.
+    pub(super) port: Option<(u16, bool)>,
 }
 
 #[derive(Clone, Debug)]
@@ -139,6 +156,7 @@ impl RuledPacket {
             place: FramePlace::Subnet(to.subnet),
             source: (from.subnet, from.host),
             destination,
+            port: None,
         }
     }
 }
@@ -227,16 +245,19 @@ impl Rules {
         }
     }
 
-    /// Whether a partition keeps a broadcast from one listener.
+    /// Whether a partition or filter keeps a broadcast from one listener.
     pub(super) fn parts(&mut self, packet: &RuledPacket, now: SimTime) -> bool {
         let parting = if self.any_alive(now) { self.parting(packet, now) } else { None };
         parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
-    /// The partition that would stop a packet now.
+    /// The partition or filter that would stop a packet now. A filter parts nobody altogether.
     pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
-        let parts =
-            |&i: &usize| matches!(self.entries[i].rule.effect, RuleEffect::Partition { .. });
+        let parts = |&i: &usize| match self.entries[i].rule.effect {
+            RuleEffect::Partition { .. } => true,
+            RuleEffect::Block(_) => packet.port.is_some(),
+            RuleEffect::Impair { .. } => false,
+        };
         self.about(packet, now).find(parts)
     }
 
@@ -258,6 +279,14 @@ impl RuleEffect {
                 let sends = |m: &SideMembers| m.has(Some(source_subnet), Some(source_host));
                 let hears = |m: &SideMembers| m.has(to_subnet, to_host);
                 (sends(from) && hears(to)) || (*both_ways && sends(to) && hears(from))
+            }
+            RuleEffect::Block(PacketFilter { from, to, ports, only_broadcasts }) => {
+                from.as_ref().is_none_or(|from| from.has(Some(source_subnet), Some(source_host)))
+                    && to.has(to_subnet, to_host)
+                    && packet.port.is_none_or(|(port, is_broadcast)| {
+                        (is_broadcast || !only_broadcasts)
+                            && (ports.is_empty() || ports.contains(&port))
+                    })
             }
             RuleEffect::Impair { scope, .. } => match (*scope, packet.place) {
                 (RuleScope::Everything, _) => true,
@@ -302,12 +331,35 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_filter_stops_only_what_it_names() {
+        let (mut rules, here) = (Rules::default(), SubnetId(0));
+        let (from, to) = (Some(SideMembers::host(ActorId(0))), SideMembers::host(ActorId(1)));
+        let effect =
+            RuleEffect::Block(PacketFilter { from, to, ports: vec![7], only_broadcasts: true });
+        let (begin, end) = (SimTime::ZERO, SimTime::MAX);
+        rules.add(Rule { name: "wall".into(), begin, end, effect }, Streams::new(1));
+        let mut stops = |from, to, port| {
+            let (source, destination) = ((here, ActorId(from)), (Some(here), Some(ActorId(to))));
+            rules.parts(
+                &RuledPacket { place: FramePlace::Subnet(here), source, destination, port },
+                begin,
+            )
+        };
+        assert!(stops(0, 1, Some((7, true))));
+        assert!(!stops(2, 1, Some((7, true))) && !stops(0, 2, Some((7, true))));
+        assert!(
+            !stops(0, 1, Some((8, true))) && !stops(0, 1, Some((7, false))) && !stops(0, 1, None)
+        );
+    }
+
+    #[test]
     fn rules_that_are_over_are_not_looked_at_again() {
         let (mut rules, here) = (Rules::default(), SubnetId(0));
         let packet = RuledPacket {
             place: FramePlace::Subnet(here),
             source: (here, ActorId(0)),
             destination: (Some(here), None),
+            port: None,
         };
         for n in 0..5 {
             let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));

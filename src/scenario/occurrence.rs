@@ -149,7 +149,7 @@ impl Occurrence {
 fn how(effect: &RuleEffect) -> &'static str {
     use crate::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
-        RuleEffect::Partition { .. } => "stopped",
+        RuleEffect::Partition { .. } | RuleEffect::Block(_) => "stopped",
         RuleEffect::Impair { how, .. } => match how {
             Loss(_) | Corrupt(_) => "stopped",
             Delay(..) | Reorder(..) => "delayed",
