@@ -4,8 +4,8 @@
 use super::datagram::{DatagramProfile, DatagramRoute, DatagramService};
 use super::endpoint::{BrowserTimer, BrowserTurn, Computer, Endpoint, Errand};
 use super::fetch::{
-    INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS, NOT_ACCEPTED,
-    ServerEntry, SessionOutput,
+    INTERNAL_ERROR, INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS,
+    NOT_ACCEPTED, ServerEntry, SessionOutput,
 };
 use super::io::{BrowserInput, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use super::list::{BrowseEntry, BrowseList};
@@ -308,8 +308,13 @@ impl ListSource for OwnLists<'_> {
             (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
                 && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
         };
-        Ok(Box::new(
-            own.lists[kind as usize].beginning_at(first).iter().filter(fits).map(BrowseEntry::said),
-        ))
+        let entries = own.lists[kind as usize].beginning_at(first).iter().filter(fits);
+        if let Some(most) = self.0.config.profile.listed_name_max
+            && kind == ListKind::Servers
+            && entries.clone().any(|entry| entry.name.base().len() > most.into())
+        {
+            return Err(INTERNAL_ERROR);
+        }
+        Ok(Box::new(entries.map(BrowseEntry::said)))
     }
 }

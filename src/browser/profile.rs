@@ -201,6 +201,12 @@ profile! {
     deaf_after_promotion: bool = version == Nt35;
     /// Announcements with a longer comment are dropped (Q231312).
     comment_max: u8 = if samba { u8::MAX } else { 48 };
+    /// Whoever asks for a list of servers with a longer name in it gets an error (Q123771).
+    listed_name_max: Option<u8> = (version == Nt35).then_some(13);
+    /// The driver of its adapter loses requests for backups, and nothing else (Q141119).
+    drops_backup_list_requests: bool = false;
+    /// An nmbd that has won once goes on announcing itself as master when it has lost (Samba 1.9.17 to p4).
+    announces_after_losing: bool = false;
     /// Entries of a list. Chosen, against floods; for the 64 KB of old versions see `long_lists`.
     entries_max: u32 = 100_000;
     /// Whether it can hand out and fetch more than 64 KB of a list (Q152076).

@@ -8,10 +8,10 @@ use crate::base::{Odds, SimDuration, SimTime};
 use crate::net::Prefix;
 use std::net::Ipv4Addr;
 
-/// Whether a text is the number of an article, Q and five or six digits, or a section of the specification
-/// of the administration protocol: `RAIW-3.1.4.3`.
+/// Whether a text is the number of an article, Q and five or six digits, or stands for one: a section or note
+/// of a specification (`RAIW-3.1.4.3`), or a release that had a failure (`Samba-1.9.17`).
 pub fn is_article(text: &str) -> bool {
-    if let Some(section) = text.strip_prefix("RAIW-") {
+    if let Some(("RAIW" | "BRWS" | "NBTE" | "Samba", section)) = text.split_once('-') {
         return section.split('.').all(|n| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()));
     }
     text.strip_prefix('Q').is_some_and(|digits| {

@@ -28,6 +28,11 @@ fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
 }
 
 impl BrowserTurn<'_> {
+    fn says_it_is_master(&self) -> bool {
+        let has_won = self.own.nmbd.as_ref().is_some_and(|nmbd| nmbd.has_won);
+        self.is_master() || has_won && self.profile.announces_after_losing
+    }
+
     fn server_type(&self) -> ServerType {
         let (role, nmbd) = (self.own.role, self.profile.nmbd);
         let is_controller = self.host.role >= DomainRole::BackupController && !nmbd;
@@ -40,7 +45,7 @@ impl BrowserTurn<'_> {
         let bits = [
             (can_be_drafted, ServerType::POTENTIAL_BROWSER),
             (role == BrowserRole::Backup, ServerType::BACKUP_BROWSER),
-            (role == BrowserRole::Master, ServerType::MASTER_BROWSER),
+            (self.says_it_is_master(), ServerType::MASTER_BROWSER),
             (self.is_primary() && nmbd, ServerType::DOMAIN_MASTER),
             (is_controller, if self.is_primary() { ServerType::PDC } else { ServerType::BDC }),
         ];
@@ -83,7 +88,7 @@ impl BrowserTurn<'_> {
     /// One out of turn.
     pub fn announce_again(&mut self) {
         let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
-        if self.is_master() {
+        if self.says_it_is_master() {
             self.broadcast(
                 self.group(Suffix::BROWSER_ELECTIONS),
                 BrowseFrame::LocalMasterAnnouncement(said),

@@ -81,8 +81,10 @@ impl BrowserTurn<'_> {
         let frame =
             BrowseFrame::GetBackupListRequest { count: BROWSERS_ASKED_FOR, token: browse.token };
         self.broadcast(browse.domain.with_suffix(Suffix::LOCAL_MASTER), frame);
+        // Before it gives up it turns to the PDC: so one who has dialled in browses (MS-BRWS 3.1.6, Q126420).
+        let is_last = browse.tries + 1 == TRIES;
         if self.profile.knows_domain_master
-            && (browse.domain != self.host.domain || self.profile.asks_own_domain_master)
+            && (browse.domain != self.host.domain || self.profile.asks_own_domain_master || is_last)
         {
             self.send(
                 browse.domain.with_suffix(Suffix::DOMAIN_MASTER),

@@ -133,7 +133,7 @@ impl BrowserTurn<'_> {
                 let is_asked = [Suffix::LOCAL_MASTER, Suffix::DOMAIN_MASTER]
                     .map(|suffix| self.group(suffix))
                     .contains(&to);
-                if is_asked && self.is_browser() {
+                if is_asked && self.is_browser() && !self.profile.drops_backup_list_requests {
                     self.name_backups(count, token, message);
                 }
             }

@@ -8,7 +8,7 @@ use crate::scenario::{Boot, Build, HostRef};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Keys that only nmbd follows.
-const OF_NMBD: &[&str] = &["master_check"];
+const OF_NMBD: &[&str] = &["announces_after_losing", "master_check"];
 /// Of Windows' elections and backups.
 const OF_WINDOWS_BROWSERS: &[&str] = &[
     "first_domain_periods",
@@ -40,6 +40,8 @@ const OF_BROWSERS: &[&str] = &[
     "asks_controllers",
     "comment_max",
     "entries_max",
+    "listed_name_max",
+    "drops_backup_list_requests",
     "refuse_reset",
 ];
 /// Of whoever shares anything.

@@ -1,8 +1,9 @@
 //! What can be expected of browsers: who is what, who is listed where, and what people are shown.
 
+use super::frames::CountedFrames;
 use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost};
 use super::plan::{Browses, Whereabouts};
-use super::rule::SeveralMasters;
+use super::rule::{MasterWitness, SeveralMasters};
 use super::service::{lists, posts};
 use super::targets::{browsers_in, group, named_browsers, place_in};
 use super::telling::{electorate_in_words, role_in_words};
@@ -13,11 +14,13 @@ use crate::browser::{BrowserRole, ListKind};
 use crate::scenario::document::{Entry, Span, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
+use crate::scenario::parameters::Worded;
 use crate::scenario::{
-    Build, Condition, HostRef, View, Word, amounts, hosts_by_name, table_word, word,
+    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word, word,
 };
 use crate::sim::What;
 use crate::wire::NetbiosName;
+use crate::wire::browse::FrameKind;
 
 pub(super) static CONDITIONS: &[Word<Condition>] = &[
     word(
@@ -64,6 +67,15 @@ pub(super) static CONDITIONS: &[Word<Condition>] = &[
         "\"The list of servers for this workgroup is not currently available\", or a server is not in it.",
         |build, table| browsed(build, table, false),
     ),
+    table_word(
+        key(
+            "frames_sent",
+            Table(&FRAMES),
+            "Hosts send so many browser frames of a kind in the period.",
+        ),
+        "What a capture with a filter counts: a storm of announcements, elections without end, calls over a line.",
+        frames_sent,
+    ),
 ];
 
 const WHERE: &[Key] = &[
@@ -99,6 +111,15 @@ static BROWSED: Spec = spec(
     &[
         must("hosts", Hosts, "Who asked. Those who have not yet do not count; one must have."),
         key("shows", Hosts, "Servers that must all be in the list for it to be a success."),
+    ],
+);
+static FRAMES: Spec = spec(
+    "a number of frames",
+    &[
+        must("hosts", Hosts, "Who sends them, all together."),
+        must("frame", Word(FrameKind::WORDS), "Of which kind."),
+        key("at_least", Number(0, 1_000_000_000), "Not fewer."),
+        key("at_most", Number(0, 1_000_000_000), "Not more."),
     ],
 );
 
@@ -263,6 +284,25 @@ fn browsed(build: &mut Build<'_>, table: &Table, wanted: bool) -> Option<Conditi
     };
     let concerns = |what: &What<'_>| matches!(what.news(), Some(BrowseNews::Ends(..)));
     Some(unless(says, hosts, concerns, odd, |found, _| found).tells(looked_for))
+}
+
+fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let range = build.count_range(table, ["at_least", "at_most"], true);
+    let hosts = named_browsers(build, table.get("hosts")?)?;
+    let (who, many) = (build.words().hosts(&hosts), range.in_words(", ", |n| n.to_string()));
+    let says = format!("{} frames of {who}: {many}", table.text("frame")?);
+    let which = CountedFrames(table.value("frame")?, hosts.clone());
+    let told = which.clone();
+    let stretch = Stretch {
+        judge: Box::new(move |view, within| {
+            let sent = view.seen::<MasterWitness>().map_or(0, |it| it.sent.count(&which, within));
+            let frames = amounts::plural(sent, "frame");
+            (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
+        }),
+        open: Box::new(|_| None),
+        is_final: Box::new(move |holds| range.is_final(holds)),
+    };
+    Some(Condition::new(says, hosts, How::Stretch(stretch)).tells(told))
 }
 
 /// A condition that holds unless something `odd` is found.

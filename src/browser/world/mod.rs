@@ -3,6 +3,7 @@
 
 mod checks;
 mod conditions;
+mod frames;
 pub mod mailslots;
 mod news;
 mod overhearing;

@@ -6,6 +6,7 @@
 //! for a minute, the rule is broken (MS-BRWS 3.3.5.2, Q143153). Having no master breaks no rule, since real
 //! browsers do that for minutes: it is measured.
 
+use super::frames::SentFrames;
 use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, TwoMastersStay};
 use super::plan::Whereabouts;
 use super::telling::{electorate_in_words, outcome_in_words, role_in_words};
@@ -27,11 +28,16 @@ pub(super) struct SeveralMasters(pub Whereabouts);
 
 pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     plan.browsers().next()?;
-    Some(Box::new(MasterWitness { plan: plan.clone(), ..MasterWitness::default() }))
+    Some(Box::new(MasterWitness {
+        plan: plan.clone(),
+        sent: SentFrames::new(plan),
+        ..MasterWitness::default()
+    }))
 }
 
 #[derive(Default)]
-struct MasterWitness {
+pub(super) struct MasterWitness {
+    pub sent: SentFrames,
     plan: Arc<Plan>,
     masters: BTreeMap<BrowserId, BrowserPost>,
     /// Masters that have met, and when one of them must be gone.
@@ -47,6 +53,9 @@ impl Witness for MasterWitness {
         let &Happening { at, host, what } = happening;
         self.judge(at, out);
         if let Some(BrowserNews(adapter, news)) = what.news() {
+            if let AtBrowser::Sent(kind, _) = *news {
+                self.sent.add(HostRef(host.0), kind, at);
+            }
             self.at_browser(at, (host, *adapter), news, world);
         } else if let What::Paused(true) = what {
             self.met.retain(|pair, _| pair.iter().all(|master| master.0 != host));

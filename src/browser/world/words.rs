@@ -76,6 +76,9 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         asks_controllers: Switch, "Whether a master that finds no 1B name asks those of 1C (Q150800).";
         deaf_after_promotion: Switch, "A promoted controller hears no master announcements (Q130401).";
         comment_max: Number(0, 255), "Announcements with a longer comment are dropped (Q231312).";
+        listed_name_max: Number(1, 15), "A list with a longer name is not handed out: error 2140 (Q123771).";
+        drops_backup_list_requests: Switch, "Whether its adapter's driver loses what clients ask (Q141119).";
+        announces_after_losing: Switch, "Whether an nmbd that has won once says so for ever, as 1.9.17 did.";
         entries_max: Number(1, 1_000_000), "Entries of a list.";
         long_lists: Switch, "Whether it hands out and fetches more than 64 KB of a list (Q152076).";
         backup_list_wait: Interval, "A client's wait for a list of backups.";

@@ -11,6 +11,8 @@ pub const CALL_NOT_SUPPORTED: u16 = 50;
 pub const NOT_ACCEPTED: u16 = 71;
 /// ERROR_MORE_DATA: the list is cut.
 pub const MORE_DATA: u16 = 234;
+/// NERR_InternalError.
+pub const INTERNAL_ERROR: u16 = 2140;
 /// ERROR_NO_BROWSER_SERVERS_FOUND: it has no list of that domain.
 pub const NO_BROWSERS: u16 = 6118;
 
