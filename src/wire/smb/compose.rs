@@ -38,7 +38,8 @@ pub fn negotiated(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
     push_words(&[2, 1, SERVER_BUFFER], &mut fields);
     fields.resize(34, 0);
     let words = Vec::from_iter(fields.as_chunks().0.iter().map(|&pair| u16::from_le_bytes(pair)));
-    header.encode(&[(&words, &[b"\0"])], out);
+    // No domain, in two bytes: Samba reads it as Unicode whatever the header says.
+    header.encode(&[(&words, &[b"\0\0"])], out);
 }
 
 /// Logs on without name and password.
