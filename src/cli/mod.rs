@@ -17,6 +17,7 @@ macro_rules! mistake {
 }
 
 mod asking;
+mod browse;
 mod capture;
 mod chart;
 mod check;
@@ -82,7 +83,9 @@ enum Command {
     Status(status::StatusArguments),
     /// Read a WINS server's database by replication.
     Pull(pull::PullArguments),
-    /// Be a WINS server for real clients and partners.
+    /// Ask a network for its master browsers and their lists: who is in them, and who is missing.
+    Browse(browse::BrowseArguments),
+    /// Be a WINS server or a browser for real clients and partners.
     Serve(serve::ServeArguments),
     /// Run a recording of `serve --record` again and compare answers and database.
     Replay(replay::ReplayArguments),
@@ -117,6 +120,7 @@ pub fn main() -> ExitCode {
         Command::Release(arguments) => release::main(&arguments),
         Command::Status(arguments) => status::main(&arguments),
         Command::Pull(arguments) => pull::main(&arguments),
+        Command::Browse(arguments) => browse::main(&arguments),
         Command::Serve(arguments) => serve::main(&arguments),
         Command::Replay(arguments) => replay::main(&arguments),
         Command::Schema => schema::main(),

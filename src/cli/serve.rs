@@ -1,8 +1,11 @@
-//! `winstorm serve wins`: a WINS server for real clients.
+//! `winstorm serve`: a WINS server or a browser for real clients.
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database, replaced_backup, replaced_recording};
-use crate::serve::{LiveOptions, StoreFile, backup_part, journal_path, serve, start_log};
+use crate::serve::{
+    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_part, journal_path, serve,
+    serve_browser, start_log,
+};
 use crate::wins::{Salvaged, salvage};
 use clap::{Args, Subcommand};
 use std::fmt::Display;
@@ -19,17 +22,32 @@ pub(super) struct ServeArguments {
 enum ServedProtocol {
     /// Serve NetBIOS names over UDP port 137 and replicate over TCP port 42.
     Wins(Box<LiveOptions>),
+    /// Stand in browser elections and keep the browse list of a subnet, on ports 137 to 139.
+    Browser(BrowserOptions),
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
-    let ServedProtocol::Wins(options) = &arguments.service;
+    match &arguments.service {
+        ServedProtocol::Wins(options) => wins(options),
+        ServedProtocol::Browser(options) => {
+            start_log(options.log, options.quiet, options.verbose);
+            ended(serve_browser(options))
+        }
+    }
+}
+
+fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
     start_log(options.log, options.quiet, options.verbose);
     check_files(options)?;
     if let Some(target) = &options.salvage {
         let adopted = options.settings.adopt.then_some(options.settings.listen);
         return rescue(&options.store, target, adopted);
     }
-    match serve(options) {
+    ended(serve(options))
+}
+
+fn ended(served: Result<(), ServeError>) -> Result<Exit, Exit> {
+    match served {
         Ok(()) => Ok(Exit::Success),
         Err(error) if error.is_mistake() => Err(mistake!("{error}")),
         Err(error) => Err(fault(&error)),

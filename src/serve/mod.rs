@@ -16,18 +16,23 @@
 //! | `restore` | a backup in the place of a damaged database |
 //! | `ask` | queries, registrations, releases and node status over UDP, one at a time |
 //! | `partner` | reads a WINS server's database by replication over TCP |
+//! | `browser` | the browser service on one subnet, with a loop of its own |
+//! | `survey` | asks a network for its browsers and their lists |
+//! | `interfaces`, `sessions` | what those two share: this machine's subnets, streams of port 139 |
 //! | `counters`, `log` | what is counted and logged |
 //!
 //! Only here and in `cli` are sockets, threads, clocks and files touched. Promised: an answer of a strict
 //! server leaves after its record is durable; after SIGTERM everything is; no input stops the loop.
 
 pub mod ask;
+mod browser;
 mod clock;
 mod commit;
 mod counters;
 mod flood;
 mod hook;
 mod input;
+mod interfaces;
 mod live;
 mod log;
 mod opening;
@@ -37,11 +42,14 @@ pub mod partner;
 mod record;
 mod replay;
 mod restore;
+mod sessions;
 mod settings;
 mod sockets;
 mod store_file;
 mod streams;
+pub mod survey;
 
+pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
 pub use input::{HostInput, feed, served_host};
 pub use live::serve;

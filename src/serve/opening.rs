@@ -27,7 +27,7 @@ const SKIPS_SHOWN: usize = 20;
 pub(super) struct Signalled {
     pub(super) stop: Arc<AtomicBool>,
     pub(super) counters: Arc<AtomicBool>,
-    wakes: UnixStream,
+    pub(super) wakes: UnixStream,
 }
 
 impl Signalled {

@@ -254,7 +254,7 @@ fn count_or_never(text: &str) -> Result<CountOrNever, String> {
 }
 
 /// The machine's name as far as it is a NetBIOS name, as Windows makes one of a longer host name.
-fn machine_name() -> String {
+pub(super) fn machine_name() -> String {
     let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let first = text.trim().split('.').next().unwrap_or_default();
     let usable = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';

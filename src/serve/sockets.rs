@@ -30,22 +30,24 @@ const EINPROGRESS: i32 = if cfg!(target_os = "linux") { 115 } else { 36 };
 /// Why it cannot be had, and how to proceed.
 pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
     let hint = " (nmbd or samba? `interfaces` in smb.conf keeps nmbd to other addresses)";
-    let open = || -> io::Result<UdpSocket> {
-        let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
-        // Smaller buffers only mean that more of a storm is dropped.
-        let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
-        let _ = socket.set_send_buffer_size(SEND_BUFFER_BYTES);
-        // Without that list nobody can tell who else is there.
-        let shared = sockets_at(at).is_some();
-        socket.set_reuse_address(shared)?;
-        socket.bind(&SockAddr::from(at))?;
-        if shared && sockets_at(at).is_none_or(|count| count > 1) {
-            return Err(ErrorKind::AddrInUse.into());
-        }
-        socket.set_nonblocking(true)?;
-        Ok(UdpSocket::from_std(socket.into()))
-    };
-    open().map_err(|error| explain("UDP port", at, hint, "--name-port", error))
+    udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
+}
+
+/// A UDP socket; `alone` if no other may have the very same address.
+pub(super) fn udp(at: SocketAddrV4, alone: bool) -> io::Result<UdpSocket> {
+    let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
+    // Smaller buffers only mean that more of a storm is dropped.
+    let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
+    let _ = socket.set_send_buffer_size(SEND_BUFFER_BYTES);
+    // Without that list nobody can tell who else is there.
+    let shared = sockets_at(at).is_some();
+    socket.set_reuse_address(shared || !alone)?;
+    socket.bind(&SockAddr::from(at))?;
+    if alone && shared && sockets_at(at).is_none_or(|count| count > 1) {
+        return Err(ErrorKind::AddrInUse.into());
+    }
+    socket.set_nonblocking(true)?;
+    Ok(UdpSocket::from_std(socket.into()))
 }
 
 /// How many UDP sockets are bound to exactly this address and port, by the system's own list, in which the
@@ -63,16 +65,18 @@ fn sockets_at(at: SocketAddrV4) -> Option<usize> {
 /// Why it cannot be had, and how to proceed.
 pub(super) fn replication_socket(at: SocketAddrV4) -> Result<TcpListener, String> {
     let hint = " (samba?)";
-    let open = || -> io::Result<TcpListener> {
-        let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
-        // Connections of an earlier run that linger do not hold the port.
-        socket.set_reuse_address(true)?;
-        socket.bind(&SockAddr::from(at))?;
-        socket.listen(BACKLOG)?;
-        socket.set_nonblocking(true)?;
-        Ok(TcpListener::from_std(socket.into()))
-    };
-    open().map_err(|error| explain("TCP port", at, hint, "--replication-port", error))
+    tcp(at).map_err(|error| explain("TCP port", at, hint, "--replication-port", error))
+}
+
+/// A socket that takes connections.
+pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
+    // Connections of an earlier run that linger do not hold the port.
+    socket.set_reuse_address(true)?;
+    socket.bind(&SockAddr::from(at))?;
+    socket.listen(BACKLOG)?;
+    socket.set_nonblocking(true)?;
+    Ok(TcpListener::from_std(socket.into()))
 }
 
 /// Begins a connection to a partner, from the address it knows us by.

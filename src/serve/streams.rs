@@ -1,4 +1,4 @@
-//! Replication streams on TCP: accepting, reading, writing, and giving up on peers that stall.
+//! Streams on TCP: accepting, reading, writing, and giving up on peers that stall.
 //!
 //! A stream has one buffer of bytes that its socket has not taken yet. It is closed when that grows beyond
 //! [`OUT_BYTES_MAX`], when nothing of it moves for [`STALL_MAX`], when a message stays half for as
@@ -271,7 +271,7 @@ impl StreamTable {
     }
 
     /// A stream ended by itself or was given up.
-    fn end(&mut self, slot: usize) {
+    pub(super) fn end(&mut self, slot: usize) {
         if let Some(stream) = self.remove(slot)
             && !stream.closing
         {

@@ -125,3 +125,23 @@ torture() {
         smbtorture -s "$work/torture/smb.conf" --basedir="$work/torture" --fullname -U% "$@" \
         "//$server/none" "$test" > "$log" 2>&1 < /dev/null
 }
+
+# Machines on one wire, each in a namespace of its name and with the address in the variable of its name.
+join_by_wire() {
+    local machine
+    mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
+    ip link add wire type bridge 2>/dev/null || skip "no bridges here"
+    ip link set wire up
+    for machine in "$@"; do
+        ip netns add $machine || skip "no further network namespaces can be made here"
+        ip link add $machine type veth peer name wire netns $machine || skip "no veth devices here"
+        ip link set $machine master wire up
+        ip -n $machine link set lo up
+        ip -n $machine addr add "${!machine}/24" brd + dev wire
+        ip -n $machine link set wire up
+    done
+}
+
+at() { local machine=$1; shift; ip netns exec "$machine" "$@"; }
+# For what is put in the background: its process is the program itself, which is then signalled.
+become() { local machine=$1; shift; exec ip netns exec "$machine" "$@"; }

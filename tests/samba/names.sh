@@ -31,21 +31,7 @@ failed=0
 
 # --- the machines -----------------------------------------------------------------------------------------------
 
-mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
-ip link add wire type bridge 2>/dev/null || skip "no bridges here"
-ip link set wire up
-for machine in ours theirs mueller desk; do
-    ip netns add $machine || skip "no further network namespaces can be made here"
-    ip link add $machine type veth peer name wire netns $machine || skip "no veth devices here"
-    ip link set $machine master wire up
-    ip -n $machine link set lo up
-    ip -n $machine addr add "${!machine}/24" brd 10.99.0.255 dev wire
-    ip -n $machine link set wire up
-done
-
-at() { local machine=$1; shift; ip netns exec "$machine" "$@"; }
-# For what is put in the background: its process is the program itself, which is then signalled.
-become() { local machine=$1; shift; exec ip netns exec "$machine" "$@"; }
+join_by_wire ours theirs mueller desk
 
 # nmbd on machine $1 with the name $2 and one more setting, $3.
 start_nmbd() {

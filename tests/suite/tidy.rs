@@ -138,6 +138,8 @@ const BANNED: [Ban; 12] = [
         why: "the simulator has no sockets",
         allowed: &[
             ("serve/ask.rs", "asks real servers"),
+            ("serve/survey/asking.rs", "asks real networks"),
+            ("serve/browser/ports.rs", "a browser's"),
             ("serve/sockets.rs", "opens it"),
             ("serve/outside.rs", "answers through it"),
             ("serve/opening.rs", "waits for it"),
@@ -154,6 +156,7 @@ const BANNED: [Ban; 12] = [
         allowed: &[
             ("serve/sockets.rs", "opens it"),
             ("serve/streams.rs", "accepts from it"),
+            ("serve/browser/mod.rs", "waits for it"),
             ("serve/live.rs", "waits for it"),
             ("serve/opening.rs", "waits for it"),
         ],

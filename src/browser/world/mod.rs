@@ -20,6 +20,8 @@ mod telling;
 mod watch;
 mod words;
 
+pub(crate) use telling::{cause_in_words, log_entry};
+
 use crate::measure::{Heading, Rank};
 use crate::protocols::Protocol;
 use crate::scenario::{Ruling, Watching};

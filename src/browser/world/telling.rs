@@ -38,7 +38,7 @@ words! { FrameKind {
     "lan-manager-announcement" => LanManAnnouncement,
 } }
 
-pub(super) fn cause_in_words(cause: ElectionCause) -> &'static str {
+pub(crate) fn cause_in_words(cause: ElectionCause) -> &'static str {
     match cause {
         ElectionCause::PreferredStarts => "it has started, and is meant to keep the list",
         ElectionCause::NoMaster => "it finds no master",
@@ -93,7 +93,7 @@ pub(super) fn outcome_in_words(outcome: &Result<Vec<NetbiosName>, BrowseFailure>
 /// Makes the entry of each event, and the list of all, of one list that cannot forget any.
 macro_rules! events {
     ($($event:ident => $words:literal,)*) => {
-        pub(super) fn log_entry(event: BrowserEvent) -> LogEntry {
+        pub(crate) fn log_entry(event: BrowserEvent) -> LogEntry {
             LogEntry::new(event as u16, match event { $(BrowserEvent::$event => $words,)* })
         }
 

@@ -1,0 +1,116 @@
+//! `winstorm browse`: the browsers of a real network, who is in their lists, and who is missing.
+
+use super::asking::{ReplyFormat, typed_name, unanswered};
+use super::exit::Exit;
+use crate::base::SimDuration;
+use crate::measure::figures::so_many;
+use crate::net::Prefix;
+use crate::scenario::parse_interval;
+use crate::serve::survey::{SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey};
+use crate::wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
+use clap::Args;
+use serde_json::json;
+use std::net::Ipv4Addr;
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "It registers nothing, forces no election, and needs no privilege. Lists travel over SMB1 only. A \
+                  hidden server is missing on purpose, one that has just started for some minutes.\n\n\
+                  Exit codes: 0 all is in order, 1 something is not or nobody answered, \
+                  2 a mistake in usage, 4 the network cannot be asked."
+)]
+pub(super) struct BrowseArguments {
+    /// Ask each address of this subnet, such as 10.1.0.0/24, behind a router too; may be given several times.
+    /// Without it this machine's subnets are asked by broadcast.
+    #[arg(long, value_name = "CIDR", value_parser = parse_subnet)]
+    subnet: Vec<Prefix>,
+    /// Only this workgroup or domain; may be given several times.
+    #[arg(long, value_name = "NAME", visible_alias = "domain", value_parser = typed_name())]
+    workgroup: Vec<String>,
+    /// Ask this WINS server for domain master browsers on other subnets.
+    #[arg(long, value_name = "IP")]
+    wins: Option<Ipv4Addr>,
+    /// How long each round of questions waits; a list may take twenty times as long.
+    #[arg(long, value_name = "TIME", default_value = "500ms", value_parser = parse_interval)]
+    timeout: SimDuration,
+    /// NetBIOS scope, as a rule none.
+    #[arg(long, value_name = "SCOPE")]
+    scope: Option<String>,
+    /// The code page of names: 850, 437, 852, 866, 1252 and others.
+    #[arg(long, value_name = "PAGE", default_value_t)]
+    code_page: CodePage,
+    /// What to print.
+    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
+    format: ReplyFormat,
+}
+
+pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
+    arguments.code_page.make_current();
+    let order = order(arguments).map_err(|error| mistake!("{error}"))?;
+    let (subnets, workgroups) = survey(&order).map_err(unanswered)?;
+    let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
+    let mut silent = Vec::from_iter(order.workgroups.iter().map(NetbiosName::text));
+    silent.retain(|name| workgroups.iter().all(|found| found.name != *name));
+    let mut lines = vec![format!("asked {}", subnets.join(", "))];
+    lines.extend(workgroups.iter().flat_map(lines_of));
+    lines.extend(silent.iter().map(|name| format!("\n{name}: no member answered")));
+    if lines.len() == 1 {
+        lines.push("nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or --timeout".into());
+    }
+    let object =
+        json!({ "subnets": subnets, "workgroups": workgroups, "silent_workgroups": silent });
+    arguments.format.print(&(lines.join("\n") + "\n"), &object)?;
+    let is_sound = silent.is_empty() && workgroups.iter().all(|found| found.problems.is_empty());
+    Ok(if is_sound && !workgroups.is_empty() { Exit::Success } else { Exit::Failed })
+}
+
+fn order(arguments: &BrowseArguments) -> Result<SurveyOrder, NameError> {
+    let workgroups =
+        arguments.workgroup.iter().map(|name| NetbiosName::new(name, Suffix::WORKSTATION));
+    Ok(SurveyOrder {
+        subnets: arguments.subnet.clone(),
+        workgroups: workgroups.collect::<Result<_, _>>()?,
+        wins: arguments.wins,
+        scope: arguments.scope.as_deref().map(ScopeId::written).transpose()?.unwrap_or_default(),
+        timeout: arguments.timeout,
+    })
+}
+
+/// Any address of the subnet will do, as `ip address` prints it.
+fn parse_subnet(text: &str) -> Result<Prefix, &'static str> {
+    let subnet = text
+        .split_once('/')
+        .and_then(|(ip, bits)| Prefix::new(ip.parse().ok()?, bits.parse().ok()?));
+    subnet.ok_or("write an address and a prefix of 8 to 30 bits, such as 10.1.0.0/24")
+}
+
+fn lines_of(workgroup: &Workgroup) -> Vec<String> {
+    let mut lines = vec![format!("\n{}", workgroup.name)];
+    lines.extend(workgroup.browsers.iter().map(browser_line));
+    lines.extend(workgroup.servers.iter().map(server_line));
+    lines.extend(workgroup.problems.iter().map(|problem| format!("  problem: {problem}")));
+    lines
+}
+
+fn row(what: &str, name: &str, address: Option<Ipv4Addr>, rest: &str) -> String {
+    let address = address.map_or("not seen".into(), |address| address.to_string());
+    format!("  {what:<13}  {name:<15}  {address:<15}  {rest}").trim_end().into()
+}
+
+fn browser_line(browser: &SurveyedBrowser) -> String {
+    let count = |list: &Option<Vec<String>>, what| Some(so_many(list.as_ref()?.len() as u64, what));
+    let has = count(&browser.servers, "server").zip(count(&browser.workgroups, "workgroup"));
+    let has =
+        has.map_or("no list".into(), |(servers, groups)| format!("lists {servers}, {groups}"));
+    row(browser.role, &browser.name, Some(browser.address), &has)
+}
+
+fn server_line(server: &SurveyedServer) -> String {
+    let state = match (server.listed_by.is_empty(), server.missing_from.is_empty()) {
+        (false, true) => "listed",
+        (false, false) => "partly listed",
+        (true, false) => "MISSING",
+        (true, true) => "answers",
+    };
+    row(state, &server.name, server.address, &server.comment)
+}

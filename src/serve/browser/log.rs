@@ -1,0 +1,34 @@
+//! What a live browser says of itself.
+
+use crate::browser::world::{cause_in_words, log_entry};
+use crate::browser::{BrowserObservation, ListKind};
+use crate::scenario::parameters::word_of;
+use tracing::{debug, info, warn};
+
+pub(super) fn observed(observation: &BrowserObservation) {
+    match *observation {
+        BrowserObservation::Role(role) => info!("its role is now: {}", word_of(role)),
+        BrowserObservation::Election(why) => info!("forces an election: {}", cause_in_words(why)),
+        BrowserObservation::ForeignElection(group) => {
+            info!("forces an election in {}", group.text())
+        }
+        BrowserObservation::ElectionWon => info!("has won the election"),
+        BrowserObservation::Fetched(from, Ok(())) => {
+            info!("has fetched the lists of {}", from.text())
+        }
+        BrowserObservation::Fetched(from, Err(why)) => {
+            warn!("{} gives no list: {why}", from.text())
+        }
+        BrowserObservation::Event(event, about) => {
+            let about = about.map_or(String::new(), |name| format!(" ({})", name.text()));
+            warn!("event {}: {}{about}", event as u16, log_entry(event).words);
+        }
+        BrowserObservation::Sent(kind, _) => debug!("sends {}", word_of(kind)),
+        BrowserObservation::Listed(list, ref changes) => {
+            let what = if list == ListKind::Servers { "server" } else { "workgroup" };
+            for (name, is_in) in changes {
+                debug!("{} {what} {}", if *is_in { "lists" } else { "drops" }, name.text());
+            }
+        }
+    }
+}

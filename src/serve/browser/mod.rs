@@ -1,0 +1,204 @@
+//! The browser on real sockets: the [`NameHost`] and the [`BrowserHost`] of scenarios, on one subnet.
+//!
+//! Promised: no input stops the loop; after SIGTERM it says farewell and releases its names. Not done: the
+//! domain master's role, which is a domain controller's; recordings.
+
+mod log;
+mod options;
+mod ports;
+
+pub use options::BrowserOptions;
+
+use super::ask::duration;
+use super::clock::{RealClock, time_of_day};
+use super::interfaces::own_subnets;
+use super::opening::Signalled;
+use super::options::ServeError;
+use super::sockets;
+use super::streams::StreamTable;
+use crate::base::{Machine, Now, Outbox, SimDuration, Streams, earliest};
+use crate::browser::fetch::{SESSION_PORT, SessionEvent};
+use crate::browser::{BrowserHost, BrowserInput, BrowserOutput};
+use crate::nameserver::NameHost;
+use crate::nbt::NbtInput;
+use crate::wins::StreamId;
+use crate::wire::{datagram, name_service};
+use mio::net::TcpListener;
+use mio::{Events, Interest, Poll, Token};
+use ports::{NameEffects, SubnetPort};
+use std::io::{self, ErrorKind};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::atomic::Ordering;
+
+/// All that is no stream: it is looked at in every turn.
+const PORTS: Token = Token(0);
+/// The longest sleep, so that peers that stall are noticed.
+const SLEEP_MAX: SimDuration = SimDuration::from_secs(10);
+
+struct LiveBrowser<'a> {
+    address: Ipv4Addr,
+    names: NameHost,
+    effects: NameEffects<'a>,
+    browser: BrowserHost,
+    out: Outbox<BrowserOutput>,
+    /// 137 and 138.
+    ports: &'a [SubnetPort; 2],
+    listener: TcpListener,
+    streams: StreamTable,
+}
+
+/// Serves until SIGINT or SIGTERM.
+///
+/// # Errors
+/// A name is none, the address is not this machine's, or a port cannot be had.
+pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
+    let (address, mistake) = (options.listen, |why| ServeError::Settings(vec![why]));
+    let machine = |error| ServeError::Machine("the network cannot be used", error);
+    let (names, browser) = options
+        .machines(Streams::new(time_of_day().0))
+        .map_err(|error| mistake(error.to_string()))?;
+    let own = own_subnets().map_err(machine)?.into_iter().find(|(own, _)| *own == address);
+    let (_, subnet) = own.ok_or_else(|| {
+        mistake(format!(
+            "--listen {address}: no interface of this machine that can broadcast has this address"
+        ))
+    })?;
+    let poll = Poll::new().map_err(machine)?;
+    let at = |port| SocketAddrV4::new(address, port);
+    let open = |port| {
+        SubnetPort::open(at(port), subnet.broadcast(), (poll.registry(), PORTS))
+            .map_err(|error| no_port(at(port), error))
+    };
+    let ports = &[open(name_service::PORT)?, open(datagram::PORT)?];
+    let listener =
+        sockets::tcp(at(SESSION_PORT)).map_err(|error| no_port(at(SESSION_PORT), error))?;
+    let streams = StreamTable::new(poll.registry().try_clone().map_err(machine)?, PORTS.0 + 1);
+    let (effects, out) = (NameEffects::new(&ports[0]), Outbox::default());
+    tracing::info!("{} of {} starts at {address} on {subnet}", options.name, options.workgroup);
+    LiveBrowser { address, names, effects, browser, out, ports, listener, streams }
+        .run(poll)
+        .map_err(machine)
+}
+
+fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
+    let advice = match error.kind() {
+        ErrorKind::AddrInUse => {
+            "; stop nmbd and smbd, or give --listen an address that they leave alone"
+        }
+        ErrorKind::PermissionDenied => {
+            "; use sudo, or once: sudo setcap cap_net_bind_service=+ep PROGRAM"
+        }
+        _ => "",
+    };
+    ServeError::Socket(format!("port {at} cannot be opened: {error}{advice}"))
+}
+
+impl LiveBrowser<'_> {
+    fn run(mut self, mut poll: Poll) -> io::Result<()> {
+        let (mut signals, mut clock) = (Signalled::new()?, RealClock::start());
+        poll.registry().register(&mut signals.wakes, PORTS, Interest::READABLE)?;
+        poll.registry().register(&mut self.listener, PORTS, Interest::READABLE)?;
+        self.names.tell_netbt(NbtInput::Boot, clock.now(), &mut self.effects);
+        self.tell(BrowserInput::Boot, clock.now());
+        let (mut events, mut is_stopping) = (Events::with_capacity(256), false);
+        loop {
+            let now = clock.now();
+            signals.clear();
+            if signals.stop.load(Ordering::Relaxed) && !std::mem::replace(&mut is_stopping, true) {
+                self.tell(BrowserInput::ShutDown, now);
+                self.names.tell_netbt(NbtInput::ShutDown, now, &mut self.effects);
+            }
+            let has_more = self.turn(&events, now);
+            if self.effects.has_stopped {
+                tracing::info!("stopped");
+                return Ok(());
+            }
+            let due = [
+                self.names.next_deadline(),
+                self.browser.next_deadline(),
+                has_more.then_some(now.time),
+            ];
+            let sleep = earliest(&due).map_or(SLEEP_MAX, |at| at.since(now.time).min(SLEEP_MAX));
+            match poll.poll(&mut events, Some(duration(sleep))) {
+                Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes what has come and what is due. Returns whether more datagrams may wait.
+    fn turn(&mut self, events: &Events, now: Now) -> bool {
+        let [names, datagrams] = self.ports;
+        let more_names = names.receive(|from, broadcast, bytes| {
+            self.names.tell_netbt(
+                NbtInput::Datagram { from, broadcast, bytes },
+                now,
+                &mut self.effects,
+            );
+        });
+        let more_datagrams = datagrams.receive(|_, broadcast, bytes| {
+            self.tell(BrowserInput::Datagram { adapter: 0, broadcast, bytes }, now);
+        });
+        while let Some((_, accepted)) = self.streams.accept(&self.listener, |_| false, now.time) {
+            if let Ok(StreamId(stream)) = accepted {
+                self.tell(BrowserInput::Stream(stream, SessionEvent::Accepted { adapter: 0 }), now);
+            }
+        }
+        for event in events {
+            self.streams.attend(event.token(), now.time, &mut |stream, event| {
+                self.browser.handle(BrowserInput::Stream(stream, event), now, &mut self.out);
+            });
+            self.settle(now);
+        }
+        // To the table a session request begins a message that never ends: a session that is silent for a
+        // minute is closed.
+        self.streams.give_up_on_stalled(now.time);
+        self.names.on_deadline(now, &mut self.effects);
+        self.browser.on_deadline(now, &mut self.out);
+        self.settle(now);
+        more_names || more_datagrams
+    }
+
+    fn tell(&mut self, input: BrowserInput<'_>, now: Now) {
+        self.browser.handle(input, now, &mut self.out);
+        self.settle(now);
+    }
+
+    /// Carries out what the browser asks for and gives it the answers, until it asks no more.
+    fn settle(&mut self, now: Now) {
+        loop {
+            for reply in self.effects.replies.drain(..) {
+                self.browser.handle(BrowserInput::Name(&reply), now, &mut self.out);
+            }
+            self.streams.tell_news(&mut |stream, event| {
+                self.browser.handle(BrowserInput::Stream(stream, event), now, &mut self.out);
+            });
+            let out = std::mem::take(&mut self.out);
+            if out.items.is_empty() {
+                return;
+            }
+            out.items.iter().for_each(|output| self.carry_out(output, &out, now));
+        }
+    }
+
+    fn carry_out(&mut self, output: &BrowserOutput, out: &Outbox<BrowserOutput>, now: Now) {
+        match *output {
+            BrowserOutput::Send { to, bytes, .. } => self.ports[1].send(to, out.bytes(bytes)),
+            BrowserOutput::Connect { stream, to, .. } => {
+                self.streams.connect(StreamId(stream), self.address, to, now.time)
+            }
+            BrowserOutput::StreamSend { stream, bytes } => {
+                self.streams.send(StreamId(stream), out.bytes(bytes), now.time)
+            }
+            BrowserOutput::StreamClose { stream } => self.streams.close(StreamId(stream), now.time),
+            BrowserOutput::Call(call) => {
+                self.names.tell_netbt(NbtInput::Call(call), now, &mut self.effects)
+            }
+            BrowserOutput::Observed(_, ref observation) => log::observed(observation),
+            // Every broadcast comes here anyway, and no user browses.
+            BrowserOutput::Listen { .. }
+            | BrowserOutput::Overhear { .. }
+            | BrowserOutput::Browsed { .. } => {}
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! What `winstorm serve browser` is started with, and the machines that come of it.
+
+use crate::base::{RestingStream, Streams};
+use crate::browser::{
+    BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
+};
+use crate::nameserver::NameHost;
+use crate::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
+use crate::serve::log::LogFormat;
+use crate::serve::settings::machine_name;
+use crate::wire::NameError;
+use clap::Args;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// The longest comment that every master takes (MS-BRWS 2.2.1).
+const COMMENT_MAX: usize = 42;
+
+/// The options of `winstorm serve browser`. It behaves as Windows Server 2003 does.
+#[derive(Clone, Debug, Args)]
+pub struct BrowserOptions {
+    /// This machine's address on the subnet that it serves.
+    #[arg(long, value_name = "IP")]
+    pub listen: Ipv4Addr,
+    /// The workgroup or domain.
+    #[arg(long, value_name = "NAME", default_value = "WORKGROUP")]
+    pub workgroup: String,
+    /// Its computer name; by default this machine's.
+    #[arg(long, value_name = "NETBIOSNAME", default_value_t = machine_name(), hide_default_value = true)]
+    pub name: String,
+    /// What stands beside its name in lists.
+    #[arg(long, value_name = "TEXT", default_value = "winstorm", value_parser = comment)]
+    pub comment: String,
+    /// Its weight in elections: Windows 9x has 1, a workstation 16, Samba 20, a Windows server 32.
+    #[arg(long, value_name = "N", default_value_t = 32)]
+    pub os_level: u8,
+    /// Force an election at the start, and win against others of the same level.
+    #[arg(long)]
+    pub preferred_master: bool,
+    /// Keep a copy of the list as a backup browser while another is master.
+    #[arg(long)]
+    pub backup: bool,
+    /// A WINS server, by which the domain master is found; may be given several times.
+    #[arg(long, value_name = "IP")]
+    pub wins: Vec<Ipv4Addr>,
+    /// How the log is written to standard error.
+    #[arg(long, value_enum, default_value_t = LogFormat::Text)]
+    pub log: LogFormat,
+    /// Log warnings and errors only.
+    #[arg(long, conflicts_with = "verbose")]
+    pub quiet: bool,
+    /// Log every change of a list and every frame sent.
+    #[arg(long)]
+    pub verbose: bool,
+}
+
+impl BrowserOptions {
+    /// The host behind port 137 and the one behind 138 and 139, not yet started.
+    pub(super) fn machines(&self, streams: Streams) -> Result<(NameHost, BrowserHost), NameError> {
+        let identity = Identity::new(&self.name, &self.workgroup, Role::Server)?;
+        let config = Arc::new(NbtConfig::new(NbtProfile::w2k3(), None));
+        let first_id = streams.stream("serve/host").next_u64() as u16;
+        let netbt =
+            NbtClient::new(config, &identity, &[self.listen], self.wins[..].into(), first_id);
+        let role = DomainRole::Server;
+        let profile = BrowserProfile {
+            os_level: self.os_level,
+            preferred_master: Some(self.preferred_master),
+            maintain_server_list: if self.backup {
+                MaintainServerList::Yes
+            } else {
+                MaintainServerList::Auto
+            },
+            comment: self.comment.clone(),
+            ..BrowserProfile::new(BrowserVersion::W2k3, 0, role)
+        };
+        let config = Arc::new(BrowserConfig { profile, domain: identity.domain });
+        let chance = (streams, RestingStream::new("serve/browser"));
+        let browser = BrowserHost::new(config, identity.computer, role, &[self.listen], chance);
+        Ok((NameHost::new(Some(netbt.with_unknown_adapter())), browser))
+    }
+}
+
+fn comment(text: &str) -> Result<String, String> {
+    let fits = text.is_ascii() && text.len() <= COMMENT_MAX;
+    fits.then(|| text.into()).ok_or(format!("write at most {COMMENT_MAX} characters of ASCII"))
+}

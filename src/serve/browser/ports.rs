@@ -1,0 +1,109 @@
+//! The sockets of a browser, and what NetBT does through them.
+
+use crate::base::Outbox;
+use crate::nameserver::{Effects, Scratch, Turned};
+use crate::nbt::{NameState, NbtOutput};
+use crate::serve::sockets;
+use crate::wins::{Observation, StoreOp, StreamId, WinsOutput};
+use crate::wire::Suffix;
+use crate::wire::name_calls::NameReply;
+use mio::net::UdpSocket;
+use mio::{Interest, Registry, Token};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+
+/// Datagrams that are read from a socket before anything else has its turn.
+const BATCH_MAX: usize = 256;
+/// More than any packet of NetBT has.
+const DATAGRAM_MAX: usize = 4096;
+
+/// A UDP port on one subnet. A socket that is bound to an address gets no broadcasts, so there are two.
+pub(super) struct SubnetPort {
+    own: (SocketAddrV4, UdpSocket),
+    all: (SocketAddrV4, UdpSocket),
+}
+
+/// What NetBT has done that concerns the rest of the host.
+pub(super) struct NameEffects<'a> {
+    port: &'a SubnetPort,
+    scratch: Scratch,
+    pub(super) replies: Vec<NameReply>,
+    pub(super) has_stopped: bool,
+}
+
+impl SubnetPort {
+    pub(super) fn open(
+        at: SocketAddrV4,
+        broadcast: Ipv4Addr,
+        (registry, token): (&Registry, Token),
+    ) -> io::Result<SubnetPort> {
+        let everybody = SocketAddrV4::new(broadcast, at.port());
+        let (mut own, mut all) = (sockets::udp(at, true)?, sockets::udp(everybody, false)?);
+        own.set_broadcast(true)?;
+        registry.register(&mut own, token, Interest::READABLE)?;
+        registry.register(&mut all, token, Interest::READABLE)?;
+        Ok(SubnetPort { own: (at, own), all: (everybody, all) })
+    }
+
+    /// Sends to one, or with `None` to the subnet. What the system does not take is lost, as on any network.
+    pub(super) fn send(&self, to: Option<SocketAddrV4>, bytes: &[u8]) {
+        let to = to.unwrap_or(self.all.0);
+        if let Err(error) = self.own.1.send_to(bytes, to.into()) {
+            tracing::debug!("cannot send to {to}: {error}");
+        }
+    }
+
+    /// Tells of what has come its sender, whether it was broadcast, and its bytes; not of own broadcasts.
+    /// Returns whether more may wait.
+    pub(super) fn receive(&self, mut hear: impl FnMut(SocketAddrV4, bool, &[u8])) -> bool {
+        let (mut buffer, mut has_more) = ([0; DATAGRAM_MAX], false);
+        for (socket, broadcast) in [(&self.own.1, false), (&self.all.1, true)] {
+            for count in 1..=BATCH_MAX {
+                let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut buffer) else { break };
+                has_more |= count == BATCH_MAX;
+                if !broadcast || from != self.own.0 {
+                    hear(from, broadcast, &buffer[..len]);
+                }
+            }
+        }
+        has_more
+    }
+}
+
+impl NameEffects<'_> {
+    pub(super) fn new(port: &SubnetPort) -> NameEffects<'_> {
+        NameEffects { port, scratch: Scratch::default(), replies: Vec::new(), has_stopped: false }
+    }
+}
+
+impl Effects for NameEffects<'_> {
+    fn scratch(&mut self) -> &mut Scratch {
+        &mut self.scratch
+    }
+
+    fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
+        self.port.send(Some(to), bytes);
+    }
+
+    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
+        match *output {
+            NbtOutput::Send { to, bytes, .. } => self.send(to, out.bytes(bytes)),
+            NbtOutput::Broadcast { bytes, .. } => self.port.send(None, out.bytes(bytes)),
+            NbtOutput::Reply(ref reply) => self.replies.push(NameReply::clone(reply)),
+            NbtOutput::NameState { name, state: NameState::Conflict, .. }
+                if name.suffix() == Suffix::SERVER =>
+            {
+                tracing::error!("another machine is called {}: give another --name", name.text());
+            }
+            NbtOutput::Stopped => self.has_stopped = true,
+            _ => {}
+        }
+    }
+
+    // The rest is a WINS server's, and none runs here.
+    fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
+    fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
+    fn stream_close(&mut self, _: StreamId) {}
+    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<Turned>) {}
+    fn observe(&mut self, _: &Observation) {}
+}

@@ -1,0 +1,17 @@
+//! The subnets that this machine is on.
+
+use crate::net::Prefix;
+use if_addrs::IfAddr;
+use std::io;
+use std::net::Ipv4Addr;
+
+/// Each address of this machine from which one can broadcast, with its subnet.
+pub(super) fn own_subnets() -> io::Result<Vec<(Ipv4Addr, Prefix)>> {
+    let place = |interface: if_addrs::Interface| match interface.addr {
+        IfAddr::V4(own) if !own.is_loopback() && !interface.is_p2p && own.prefixlen <= 30 => {
+            Some((own.ip, Prefix::new(own.ip & own.netmask, own.prefixlen)?))
+        }
+        _ => None,
+    };
+    Ok(if_addrs::get_if_addrs()?.into_iter().filter_map(place).collect())
+}

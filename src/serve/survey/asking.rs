@@ -1,0 +1,210 @@
+//! Finding hosts: rounds of questions over UDP, each asking what the answers of the last have raised.
+
+use super::SurveyOrder;
+use super::findings::SurveyedHost;
+use crate::net::Prefix;
+use crate::serve::ask::duration;
+use crate::serve::clock::{RealClock, time_of_day};
+use crate::wire::browse::{BrowseFrame, name_of, peek_frame};
+use crate::wire::datagram::{
+    self, DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
+};
+use crate::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
+use crate::wire::name_service::{self, NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
+use crate::wire::{NetbiosName, Suffix};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
+
+/// Who it says it is.
+pub(super) const ASKER: NetbiosName = NetbiosName::from_bytes(*b"WINSTORM       \0");
+/// How often a question is sent that stays open.
+const TRIES: u8 = 2;
+/// From a master to its workgroup, to the members, to their status, with tries to spare.
+const ROUNDS_MAX: usize = 8;
+/// Questions that answers may raise; further ones are not asked.
+const QUESTIONS_MAX: usize = 1 << 16;
+/// Room for all hosts of a large subnet answering at once. The kernel may grant less.
+const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum CanvassQuestion {
+    Holders(NetbiosName),
+    Status,
+    /// Of the master that has this 1D name.
+    Backups(NetbiosName),
+}
+
+pub(super) struct Canvass<'a> {
+    order: &'a SurveyOrder,
+    broadcasts: Vec<Ipv4Addr>,
+    socket: UdpSocket,
+    id: u16,
+    /// What is asked of whom, and how many more times.
+    questions: BTreeMap<(CanvassQuestion, Ipv4Addr), u8>,
+    hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
+    /// The names that each master has given for browsers.
+    backups: BTreeMap<Ipv4Addr, BTreeSet<NetbiosName>>,
+}
+
+impl<'a> Canvass<'a> {
+    /// One that asks at these broadcast addresses, and each address of `swept`.
+    pub(super) fn new(
+        order: &'a SurveyOrder,
+        broadcasts: Vec<Ipv4Addr>,
+        swept: &[Prefix],
+    ) -> io::Result<Canvass<'a>> {
+        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+        socket.set_broadcast(true)?;
+        let _ = socket2::SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
+        let each = |it: &'_ Prefix| {
+            Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.is_host(ip)))
+        };
+        let questions =
+            swept.iter().flat_map(each).map(|ip| ((CanvassQuestion::Status, ip), TRIES)).collect();
+        let (id, (hosts, backups)) = (time_of_day().0 as u16, Default::default());
+        Ok(Canvass { order, broadcasts, socket, id, questions, hosts, backups })
+    }
+
+    /// All that answer, in the order of their addresses.
+    pub(super) fn hosts(mut self) -> io::Result<Vec<SurveyedHost>> {
+        // Samba answers for `*`; Windows is found by its master, or by a workgroup that is known.
+        self.ask_subnets(NetbiosName::ANY);
+        self.ask_subnets(NetbiosName::MSBROWSE);
+        self.ask_about(name_of(b"WORKGROUP", Suffix::WORKSTATION));
+        self.order.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
+        for _ in 0..ROUNDS_MAX {
+            let open = self.questions.iter().filter(|(_, left)| **left > 0);
+            // A host that cannot be sent to is one that does not answer.
+            if open.filter(|((inquiry, to), _)| self.send(*inquiry, *to).is_ok()).count() == 0 {
+                break;
+            }
+            self.questions.values_mut().for_each(|left| *left = left.saturating_sub(1));
+            self.listen()?;
+        }
+        for host in self.hosts.values_mut() {
+            host.is_backup = self.backups.values().any(|names| names.contains(&host.name));
+        }
+        Ok(self.hosts.into_values().collect())
+    }
+
+    fn raise(&mut self, inquiry: CanvassQuestion, to: Ipv4Addr) {
+        if self.questions.len() < QUESTIONS_MAX {
+            self.questions.entry((inquiry, to)).or_insert(TRIES);
+        }
+    }
+
+    fn ask_subnets(&mut self, name: NetbiosName) {
+        self.broadcasts
+            .clone()
+            .into_iter()
+            .for_each(|to| self.raise(CanvassQuestion::Holders(name), to));
+    }
+
+    fn ask_about(&mut self, workgroup: NetbiosName) {
+        self.ask_subnets(workgroup);
+        if let Some(wins) = self.order.wins {
+            self.raise(
+                CanvassQuestion::Holders(workgroup.with_suffix(Suffix::DOMAIN_MASTER)),
+                wins,
+            );
+        }
+    }
+
+    fn send(&self, inquiry: CanvassQuestion, to: Ipv4Addr) -> io::Result<usize> {
+        let (id, scope, bytes) = (self.id, &self.order.scope, &mut Vec::new());
+        match inquiry {
+            CanvassQuestion::Holders(name) => {
+                compose::query(id, &name, scope, self.broadcasts.contains(&to), bytes)
+            }
+            CanvassQuestion::Status => {
+                compose::node_status_request(id, &NetbiosName::ANY, scope, false, bytes)
+            }
+            CanvassQuestion::Backups(master) => return self.ask_for_backups(master, to),
+        }
+        self.socket.send_to(bytes, (to, name_service::PORT))
+    }
+
+    fn ask_for_backups(&self, master: NetbiosName, to: Ipv4Addr) -> io::Result<usize> {
+        // The header says where the answer is to go; the system tells which address that is.
+        let probe = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+        probe.connect((to, datagram::PORT))?;
+        let IpAddr::V4(own) = probe.local_addr()?.ip() else { return Ok(0) };
+        let source = SocketAddrV4::new(own, self.socket.local_addr()?.port());
+        let [frame, data, bytes] = &mut <[Vec<u8>; 3]>::default();
+        BrowseFrame::GetBackupListRequest { count: 16, token: self.id.into() }.encode(frame);
+        MailslotWrite::new(MailslotStyle::NtBrowser, BROWSE, frame).encode(data);
+        let scoped = |name| (name, self.order.scope.clone());
+        let section = DataSection { from: scoped(ASKER), to: scoped(master), data };
+        let body = DatagramBody::Whole {
+            kind: DatagramKind::Unique,
+            length_counts_header: false,
+            section,
+        };
+        DatagramPacket {
+            flags: DatagramFlags::of(NodeType::B),
+            id: self.id,
+            source,
+            body,
+            trailing: &[],
+        }
+        .encode(bytes);
+        self.socket.send_to(bytes, (to, datagram::PORT))
+    }
+
+    fn listen(&mut self) -> io::Result<()> {
+        let (mut clock, mut buffer) = (RealClock::start(), [0; 1 << 16]);
+        let end = clock.now().time + self.order.timeout;
+        while let Some(left) = Some(end.since(clock.now().time)).filter(|left| !left.is_zero()) {
+            self.socket.set_read_timeout(Some(duration(left)))?;
+            if let Ok((len, SocketAddr::V4(from))) = self.socket.recv_from(&mut buffer) {
+                match from.port() {
+                    datagram::PORT => self.hear_backups(*from.ip(), &buffer[..len]),
+                    _ => self.hear_names(*from.ip(), &buffer[..len]),
+                };
+            }
+        }
+        Ok(())
+    }
+
+    /// `None` for what answers no question of ours.
+    fn hear_backups(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
+        let BrowseFrame::GetBackupListResponse { names, .. } = peek_frame(bytes)?.1 else {
+            return None;
+        };
+        let master = self.hosts.get(&from)?.workgroup.with_suffix(Suffix::LOCAL_MASTER);
+        *self.questions.get_mut(&(CanvassQuestion::Backups(master), from))? = 0;
+        self.backups
+            .insert(from, names.iter().map(|name| name_of(name, Suffix::WORKSTATION)).collect());
+        Some(())
+    }
+
+    /// Likewise.
+    fn hear_names(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
+        let packet = NamePacket::decode(bytes).ok()?;
+        let is_of_wins =
+            Some(from) == self.order.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
+        let record =
+            packet.answer.filter(|_| packet.id == self.id && packet.flags.rcode() == Rcode::Ok)?;
+        match record.rr_type {
+            TYPE_NB if is_of_wins => {
+                self.raise(CanvassQuestion::Status, record.entries().next()?.address)
+            }
+            TYPE_NB => self.raise(CanvassQuestion::Status, from),
+            TYPE_NBSTAT => {
+                *self.questions.get_mut(&(CanvassQuestion::Status, from))? = 0;
+                let host = SurveyedHost::new(from, record.node_status()?.names())?;
+                self.ask_about(host.workgroup);
+                if host.is_master {
+                    self.raise(
+                        CanvassQuestion::Backups(host.workgroup.with_suffix(Suffix::LOCAL_MASTER)),
+                        from,
+                    );
+                }
+                self.hosts.insert(from, host);
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+}

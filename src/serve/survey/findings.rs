@@ -1,0 +1,271 @@
+//! What the answers of a network come to: who is master, who is in which list, and what is wrong.
+
+use crate::browser::fetch::{FetchFailure, FetchedList};
+use crate::net::Prefix;
+use crate::wire::browse::{ServerType, name_of};
+use crate::wire::name_service::NodeStatusName;
+use crate::wire::{CodePage, NetbiosName, Suffix};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// A workgroup or domain of which some host has answered.
+#[derive(Clone, Debug, Serialize)]
+pub struct Workgroup {
+    /// Its name.
+    pub name: String,
+    /// Those who keep lists, masters first.
+    pub browsers: Vec<SurveyedBrowser>,
+    /// All that answer as servers or are in a list, by name.
+    pub servers: Vec<SurveyedServer>,
+    /// What is wrong, a sentence each.
+    pub problems: Vec<String>,
+}
+
+/// A host that keeps lists.
+#[derive(Clone, Debug, Serialize)]
+pub struct SurveyedBrowser {
+    /// Its name.
+    pub name: String,
+    /// Where it answered.
+    pub address: Ipv4Addr,
+    /// `domain master`, `master` or `backup`.
+    pub role: &'static str,
+    /// The servers in its list; `None` if it gave none.
+    pub servers: Option<Vec<String>>,
+    /// The workgroups that it knows; likewise.
+    pub workgroups: Option<Vec<String>>,
+}
+
+/// A host that is in a list or ought to be.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct SurveyedServer {
+    /// Its name.
+    pub name: String,
+    /// Where it answered; `None` if it is off, or on a subnet that was not asked.
+    pub address: Option<Ipv4Addr>,
+    /// What lists say beside its name.
+    pub comment: String,
+    /// The browsers that list it.
+    pub listed_by: Vec<String>,
+    /// Those that ought to, and do not.
+    pub missing_from: Vec<String>,
+}
+
+/// A host that has told its names. Names have suffix 00.
+pub(super) struct SurveyedHost {
+    pub address: Ipv4Addr,
+    pub name: NetbiosName,
+    pub workgroup: NetbiosName,
+    is_server: bool,
+    pub is_master: bool,
+    is_domain_master: bool,
+    pub is_backup: bool,
+    /// `None` until it is asked.
+    pub lists: Option<Result<HeldLists, FetchFailure>>,
+}
+
+/// What a browser has handed out.
+#[derive(Default)]
+pub(super) struct HeldLists {
+    servers: BTreeMap<NetbiosName, (ServerType, String)>,
+    workgroups: Vec<String>,
+    is_cut: bool,
+}
+
+impl HeldLists {
+    /// From the list of servers and that of workgroups.
+    pub(super) fn new(lists: &[FetchedList]) -> HeldLists {
+        let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
+        let name = |text| name_of(text, Suffix::WORKSTATION);
+        let letter = |&byte: &u8| {
+            CodePage::current().decode(byte).filter(|c| !c.is_control()).unwrap_or('?')
+        };
+        HeldLists {
+            servers: entries(0usize)
+                .map(|it| {
+                    (name(it.name), (it.server_type, it.comment.iter().map(letter).collect()))
+                })
+                .collect(),
+            workgroups: entries(1).map(|it| name(it.name).text()).collect(),
+            is_cut: lists.iter().any(|list| list.is_cut),
+        }
+    }
+}
+
+impl SurveyedHost {
+    /// `None` for one without a name of its own or without a workgroup.
+    pub(super) fn new(
+        address: Ipv4Addr,
+        names: impl Iterator<Item = NodeStatusName>,
+    ) -> Option<SurveyedHost> {
+        let held = Vec::from_iter(
+            names.filter(|it| !it.flags.is_conflict() && !it.flags.is_deregistering()),
+        );
+        let find = |suffix, is_group| {
+            let found = held
+                .iter()
+                .find(|it| (it.name.suffix(), it.flags.is_group()) == (suffix, is_group));
+            found.map(|it| it.name.with_suffix(Suffix::WORKSTATION))
+        };
+        let (server, master) = (find(Suffix::SERVER, false), find(Suffix::LOCAL_MASTER, false));
+        Some(SurveyedHost {
+            address,
+            name: server.or(find(Suffix::WORKSTATION, false))?,
+            workgroup: master.or(find(Suffix::WORKSTATION, true))?,
+            is_server: server.is_some(),
+            is_master: master.is_some(),
+            is_domain_master: find(Suffix::DOMAIN_MASTER, false).is_some(),
+            is_backup: false,
+            lists: None,
+        })
+    }
+
+    pub(super) fn is_browser(&self) -> bool {
+        self.is_master || self.is_domain_master || self.is_backup
+    }
+
+    fn held(&self) -> Option<&HeldLists> {
+        self.lists.as_ref()?.as_ref().ok()
+    }
+
+    fn listed(&self) -> impl Iterator<Item = (&NetbiosName, &(ServerType, String))> {
+        self.held().into_iter().flat_map(|lists| &lists.servers)
+    }
+
+    fn as_browser(&self) -> SurveyedBrowser {
+        SurveyedBrowser {
+            name: self.name.text(),
+            address: self.address,
+            role: match (self.is_domain_master, self.is_master) {
+                (true, _) => "domain master",
+                (false, true) => "master",
+                (false, false) => "backup",
+            },
+            servers: self.held().map(|lists| lists.servers.keys().map(NetbiosName::text).collect()),
+            workgroups: self.held().map(|lists| lists.workgroups.clone()),
+        }
+    }
+}
+
+/// Whom a list calls a backup is one.
+pub(super) fn mark_backups(hosts: &mut [SurveyedHost]) {
+    let listed = hosts.iter().flat_map(SurveyedHost::listed);
+    let backups = listed.filter(|(_, (bits, _))| bits.contains(ServerType::BACKUP_BROWSER));
+    let backups = BTreeSet::from_iter(backups.map(|(name, _)| *name));
+    hosts.iter_mut().for_each(|host| host.is_backup |= backups.contains(&host.name));
+}
+
+pub(super) fn workgroups(hosts: &[SurveyedHost], subnets: &[Prefix]) -> Vec<Workgroup> {
+    let workgroup = |name: NetbiosName| {
+        let mut members = Vec::from_iter(hosts.iter().filter(|host| host.workgroup == name));
+        members.sort_by_key(|host| (!host.is_domain_master, !host.is_master));
+        let mut problems =
+            Vec::from_iter(subnets.iter().filter_map(|&on| about_masters(&members, on)));
+        let servers = servers(&members, subnets, &mut problems);
+        let browsers =
+            members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser());
+        Workgroup { name: name.text(), browsers: browsers.collect(), servers, problems }
+    };
+    BTreeSet::from_iter(hosts.iter().map(|host| host.workgroup))
+        .into_iter()
+        .map(workgroup)
+        .collect()
+}
+
+fn about_masters(members: &[&SurveyedHost], subnet: Prefix) -> Option<String> {
+    let there = || members.iter().filter(|host| subnet.contains(host.address));
+    let masters =
+        BTreeSet::from_iter(there().filter(|host| host.is_master).map(|host| host.name.text()));
+    match masters.len() {
+        0 => there().next().map(|_| format!("nobody is master browser on {subnet}")),
+        1 => None,
+        count => Some(format!(
+            "{subnet} has {count} master browsers: {}",
+            Vec::from_iter(masters).join(", ")
+        )),
+    }
+}
+
+/// A list ought to have who answers on its subnet, and who is in a master's list there. With a domain master
+/// the same holds across subnets; without one a workgroup ends at the router (Q117633).
+fn servers(
+    members: &[&SurveyedHost],
+    subnets: &[Prefix],
+    problems: &mut Vec<String>,
+) -> Vec<SurveyedServer> {
+    let mut all: BTreeMap<NetbiosName, SurveyedServer> = BTreeMap::new();
+    let spans = members.iter().any(|host| host.is_domain_master);
+    let subnet_of = |host: &SurveyedHost| subnets.iter().position(|on| on.contains(host.address));
+    for host in members {
+        if host.is_server {
+            all.entry(host.name).or_default().address = Some(host.address);
+        }
+        let browser = host.name.text();
+        if let Some(Err(why)) = &host.lists {
+            problems.push(format!("{browser} gives no list: {why}"));
+        }
+        let Some(lists) = host.held() else { continue };
+        for (name, (_, comment)) in &lists.servers {
+            let server = all.entry(*name).or_default();
+            server.comment.clone_from(comment);
+            server.listed_by.push(browser.clone());
+        }
+        let near = || members.iter().filter(|other| spans || subnet_of(other) == subnet_of(host));
+        let known =
+            near().filter(|it| it.is_master).flat_map(|it| it.listed()).map(|(name, _)| *name);
+        let due = near().filter(|it| it.is_server).map(|it| it.name).chain(known);
+        let missing = BTreeSet::from_iter(due.filter(|name| !lists.servers.contains_key(name)));
+        missing
+            .iter()
+            .for_each(|name| all.entry(*name).or_default().missing_from.push(browser.clone()));
+        problems
+            .extend(lists.is_cut.then(|| format!("{browser} hands out only a part of its list")));
+        let names = Vec::from_iter(missing.iter().map(NetbiosName::text)).join(", ");
+        problems
+            .extend((!missing.is_empty()).then(|| format!("the list of {browser} lacks {names}")));
+    }
+    all.into_iter().map(|(name, server)| SurveyedServer { name: name.text(), ..server }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A server with a name of one letter on subnet 1 or 2; a master if it lists such names.
+    fn host(letter: u8, subnet: u8, lists: Option<&str>) -> SurveyedHost {
+        let name = |letter| name_of(&[letter], Suffix::WORKSTATION);
+        let servers = |all: &str| all.bytes().map(|one| (name(one), Default::default())).collect();
+        SurveyedHost {
+            address: Ipv4Addr::new(10, 0, subnet, letter),
+            name: name(letter),
+            workgroup: name(b'W'),
+            is_server: true,
+            is_master: lists.is_some(),
+            is_domain_master: false,
+            is_backup: false,
+            lists: lists.map(|all| Ok(HeldLists { servers: servers(all), ..HeldLists::default() })),
+        }
+    }
+
+    fn problems(hosts: &[SurveyedHost]) -> Vec<String> {
+        let subnets =
+            [1, 2].map(|n| Prefix::new(Ipv4Addr::new(10, 0, n, 0), 24).expect("a subnet"));
+        workgroups(hosts, &subnets).remove(0).problems
+    }
+
+    #[test]
+    fn a_subnet_with_members_has_one_master() {
+        assert_eq!(problems(&[host(b'A', 2, None)]), ["nobody is master browser on 10.0.2.0/24"]);
+        let two = [host(b'A', 1, Some("AB")), host(b'B', 1, Some("AB"))];
+        assert_eq!(problems(&two), ["10.0.1.0/24 has 2 master browsers: A, B"]);
+    }
+
+    #[test]
+    fn hosts_of_other_subnets_are_missed_only_with_a_domain_master() {
+        let mut hosts = [host(b'A', 1, Some("AZ")), host(b'B', 1, None), host(b'C', 2, Some("C"))];
+        assert_eq!(problems(&hosts), ["the list of A lacks B"]);
+        hosts[0].is_domain_master = true;
+        assert_eq!(problems(&hosts), ["the list of A lacks B, C", "the list of C lacks A, B, Z"]);
+    }
+}

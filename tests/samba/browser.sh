@@ -1,0 +1,109 @@
+#!/usr/bin/env bash
+# Our browser on real sockets beside live nmbd, and `winstorm browse` looking at them all.
+#
+#     tests/samba/browser.sh
+#
+# Three workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
+# of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: nobody stands.
+# It takes some two minutes, nearly all of them waiting.
+#
+# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
+# ends with 0 where Samba (Debian: samba, samba-common-bin, smbclient), root or namespaces are missing;
+# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program; CAPTURE, if set, a file for what is on the wire.
+
+set -u
+here=$(cd "$(dirname "$0")" && pwd)
+root=$(cd "$here/../.." && pwd)
+. "$here/lib.sh"
+
+[ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
+for tool in nmbd smbd nmblookup smbclient; do
+    command -v $tool >/dev/null || skip "$tool is not installed (Debian: samba samba-common-bin smbclient)"
+done
+enter_private_network "$0" "$@"
+begin
+find_winstorm
+
+ours=10.99.0.1 plain=10.99.0.2 strong=10.99.0.3 weak=10.99.0.4 newer=10.99.0.5 alone=10.99.0.6
+mute=10.99.0.7 desk=10.99.0.9
+join_by_wire ours plain strong weak newer alone mute desk
+if [ -n "${CAPTURE:-}" ]; then
+    dumpcap -q -i wire -w - > "$CAPTURE" 2>/dev/null &
+    started+=("$!")
+fi
+
+# nmbd and smbd on machine $1, with its name; further arguments are settings.
+start_samba() {
+    local program
+    mkdir -p "$work/$1"
+    {
+        samba_folders "$work/$1"
+        printf '    %s\n' "netbios name = $1" "interfaces = wire" "domain master = no" "load printers = no" "${@:2}"
+    } > "$work/$1/smb.conf"
+    for program in nmbd smbd; do
+        become "$1" setsid $program -F -s "$work/$1/smb.conf" --no-process-group < /dev/null &> "$work/$1/$program" &
+        started+=("$!")
+    done
+}
+
+# Ours on machine $1, with its name; further arguments are options.
+start_ours() {
+    become "$1" "$winstorm" serve browser --listen "${!1}" --name "$1" --verbose "${@:2}" &> "$work/$1.log" &
+    started+=("$!")
+}
+
+# $1 is what is checked, $2 a pattern; the rest is a command that must print it within two minutes.
+soon() {
+    local until=$((SECONDS + 120)) said
+    until said=$("${@:3}" 2>&1); [[ $said =~ $2 ]]; do
+        [ $SECONDS -lt $until ] || { say "FAIL  $1: no \`$2\` in: $said"; tail -n 40 "$work"/*.log; exit 1; }
+        sleep 1
+    done
+    say "ok    $1 (at $SECONDS s)"
+}
+
+# Who answers for the master's name of workgroup $1, as Samba sees it.
+masters() { at desk nmblookup -s /dev/null -B 10.99.0.255 -M "$1" | awk '/^10\./ { print $1 }' | sort -u; }
+# `winstorm browse` on machine $1, without the privilege for low ports.
+browse() { at "$1" setpriv --bounding-set -all "$winstorm" browse "${@:2}"; say "status $?"; }
+smb1="server min protocol = NT1"
+# Guests of smbd read browse.dat.
+chmod 755 "$work"
+
+soon "browse says that nobody is there" "nobody answered.*status 1" browse desk
+start_samba plain "$smb1"
+start_samba newer "workgroup = MODERN"
+start_samba alone "workgroup = LONELY" "local master = no"
+soon "nmbd is master" "^$plain$" masters BENCH
+soon "another nmbd is master of another workgroup" "^$newer$" masters MODERN
+
+start_ours weak --workgroup MODERN --os-level 16 --preferred-master --backup
+start_ours ours --workgroup BENCH --backup --comment "made here"
+our_process=$!
+soon "level 32 is elected against nmbd's 20" "^$ours$" masters BENCH
+soon "Samba fetches our list" "Server.OURS.made here.*Server.PLAIN.Samba.*Workgroup.BENCH.OURS" \
+    at desk smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
+soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse desk --workgroup BENCH
+soon "level 16 stood" "sends election" cat "$work/weak.log"
+soon "and lost to nmbd's 20" "^$newer$" masters MODERN
+soon "a backup names a master that refuses SMB1" "NEWER gives no list: it refuses SMB1" cat "$work/weak.log"
+soon "so does browse" "NEWER gives no list: it refuses SMB1.*status 1" browse desk --workgroup MODERN
+soon "browse beside nmbd finds a workgroup without a master" "LONELY.*nobody is master browser" browse plain
+
+start_samba strong "$smb1" "os level = 65" "preferred master = yes"
+soon "nmbd of level 65 outvotes ours" "^$strong$" masters BENCH
+soon "ours is in nmbd's list" '"OURS" +[0-9a-f]+ +"made here"' cat "$work/strong/state/browse.dat"
+soon "ours fetches nmbd's list" "has fetched the lists of STRONG" cat "$work/ours.log"
+soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse desk
+soon "and finds them address by address" '"name": ?"STRONG"' browse desk --subnet 10.99.0.0/28 --format json
+
+# It answers for its names, and its broadcasts go to an address that is none on this wire (Q143153).
+ip -n mute addr flush dev wire && ip -n mute addr add $mute/16 brd + dev wire
+start_samba mute "local master = no"
+soon "browse shows a host with a wrong mask as missing" "MISSING +MUTE .*the list of STRONG lacks MUTE.*status 1" \
+    browse desk --subnet 10.99.0.0/24 --workgroup BENCH
+browse desk --subnet 10.99.0.0/24
+
+end $our_process
+soon "ours stops in order" "stopped" cat "$work/ours.log"
+soon "and nmbd drops it on its farewell" "^0$" grep -c '^"OURS"' "$work/strong/state/browse.dat"
