@@ -34,6 +34,14 @@ const PROTOCOLS: [&str; 5] = [
     "eth:ethertype:ip:tcp:winsrepl",
 ];
 
+/// And on ports 138 and 139, for which `real_traffic/ours.rs` has a run.
+const OF_BROWSERS: [&str; 4] = [
+    "eth:ethertype:ip:udp:nbdgm:smb:browser",
+    "eth:ethertype:ip:udp:nbdgm:smb:data",
+    "eth:ethertype:ip:tcp:nbss",
+    "eth:ethertype:ip:tcp:nbss:smb",
+];
+
 /// The port of clusters is also that of another protocol (MS-RCMP), of which tshark has a dissector.
 const OTHER_ON_3343: [&str; 2] = ["--disable-protocol", "msrcp"];
 
@@ -50,7 +58,7 @@ pub fn tshark_is_there() -> bool {
 
 /// Splits a capture by interface. A datagram on its way is seen on both subnets and on the link between them,
 /// and tshark, which takes a capture for one wire, would put its streams together from all three.
-fn by_interface(capture: &Path) -> Vec<PathBuf> {
+pub fn by_interface(capture: &Path) -> Vec<PathBuf> {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-e", "frame.interface_id"]);
     let output = command.stderr(Stdio::null()).output().expect("tshark runs");
@@ -69,7 +77,7 @@ fn by_interface(capture: &Path) -> Vec<PathBuf> {
 }
 
 /// Packets by what they consist of, and what is wrong with some, in words.
-fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
+pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-E", "separator=|"]);
     command.args(OTHER_ON_3343);
@@ -101,7 +109,7 @@ fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
         let severe = severities.split(',').filter_map(|s| s.parse().ok()).max().unwrap_or(0);
         if !malformed.is_empty()
             || (severe >= SEVERITY_MAX && !ORDER.iter().any(|known| message.contains(known)))
-            || !PROTOCOLS.contains(&protocols.as_str())
+            || !PROTOCOLS.iter().chain(&OF_BROWSERS).any(|known| *known == protocols)
         {
             wrong.push(line.to_string());
         }

@@ -5,7 +5,9 @@
 //! `.pcap` and `.pcapng` files; without it the tests that need them say so and pass.
 
 mod capture;
+mod habits;
 mod meaning;
+mod ours;
 
 use crate::captures_of_scenarios::tshark_is_there;
 use capture::{Captured, Flow};
@@ -22,19 +24,22 @@ const FOLDER: &str = "WINSTORM_CAPTURES";
 const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && !icmp";
 
 /// How often something was remarked, by port.
-pub type Remarks = BTreeMap<(u16, String), usize>;
+type Remarks = BTreeMap<(u16, String), usize>;
 
 /// Past the harness, which would hide it because the test passes.
 fn say_skipped(what: &str) {
     let _ = std::io::stderr().write_all(format!("SKIPPED: {what}\n").as_bytes());
 }
 
-fn folder() -> Option<PathBuf> {
-    let folder = std::env::var_os(FOLDER).map(PathBuf::from);
-    if folder.is_none() {
+/// The files of the folder; none if no folder is named.
+fn captures() -> Vec<PathBuf> {
+    let Some(folder) = std::env::var_os(FOLDER) else {
         say_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
-    }
-    folder
+        return Vec::new();
+    };
+    let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
+    assert!(!files.is_empty(), "{} holds no capture", folder.display());
+    files
 }
 
 fn packets_of(path: &Path) -> Vec<Captured> {
@@ -42,7 +47,7 @@ fn packets_of(path: &Path) -> Vec<Captured> {
 }
 
 /// Reads a capture with our decoders and holds that against tshark. Gives what is wrong.
-pub fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
+fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
     let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
     let mut streams: BTreeMap<_, (Flow, FrameReader)> = BTreeMap::new();
     for packet in packets_of(path) {
@@ -131,11 +136,10 @@ fn plain(value: &str) -> String {
 
 #[test]
 fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
-    let Some(folder) = folder() else { return };
-    let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
+    let files = captures();
     let mut remarks = Remarks::new();
     let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut remarks)).collect();
-    assert!(!remarks.is_empty(), "{} holds no capture of these ports", folder.display());
+    assert_eq!(remarks.is_empty(), files.is_empty(), "no packet of these ports");
     println!("\n| port | in {} captures | count |\n| --- | --- | --- |", files.len());
     for ((port, what), count) in remarks {
         println!("| {port} | {what} | {count} |");

@@ -5,6 +5,7 @@
 //! worth keeping; that is all the coverage feedback the fuzzer of our own has.
 
 pub mod browser;
+pub mod browser_host;
 pub mod corpus;
 pub mod decoders;
 pub mod dhcp;
@@ -61,7 +62,7 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: [Target; 13] = [
+pub const TARGETS: [Target; 15] = [
     Target {
         name: "name_service",
         run: decoders::name_service,
@@ -96,6 +97,13 @@ pub const TARGETS: [Target; 13] = [
         name: "datagram_service",
         run: browser::service,
         seeds: browser::packets,
+        script: false,
+    },
+    Target { name: "browser_host", run: browser_host::host, seeds: browser::frames, script: false },
+    Target {
+        name: "list_session",
+        run: browser_host::session,
+        seeds: browser_host::messages,
         script: false,
     },
     Target { name: "server", run: server::run, seeds: corpus::scripts, script: true },

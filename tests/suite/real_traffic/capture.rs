@@ -23,6 +23,7 @@ pub struct Captured {
     pub number: usize,
     /// Since 1970.
     pub time: Duration,
+    pub ip_id: u16,
     pub from: SocketAddrV4,
     pub to: SocketAddrV4,
     /// Of TCP: the sequence number, and SYN.
@@ -138,7 +139,16 @@ fn carried(number: usize, time: Duration, sliced: LaxSlicedPacket<'_>) -> Option
     let from = SocketAddrV4::new(ip.header().source_addr(), from);
     let to = SocketAddrV4::new(ip.header().destination_addr(), to);
     let (is_cut, payload) = (ip.payload().incomplete, payload.to_vec());
-    Some(Captured { number, time, from, to, tcp, is_cut, payload })
+    Some(Captured {
+        number,
+        time,
+        ip_id: ip.header().identification(),
+        from,
+        to,
+        tcp,
+        is_cut,
+        payload,
+    })
 }
 
 #[test]

@@ -1,0 +1,162 @@
+//! What each system does, counted in a capture: the same counting for real ones and for ours.
+//!
+//! A sender is known by the versions in its own announcements; one that makes none is not counted.
+
+use super::capture::Captured;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use winstorm::wire::browse::{
+    BROWSER_VERSION_95, BrowseFrame, ServerAnnouncement, ServerType, peek_frame,
+};
+use winstorm::wire::datagram::peek_destination;
+use winstorm::wire::mailslot::MailslotWrite;
+use winstorm::wire::name_service::{self, NamePacket, Opcode};
+use winstorm::wire::{NetbiosName, Suffix, datagram};
+
+pub const REGISTRATION: &str = "broadcasts of a registration";
+pub const RELEASE: &str = "broadcasts of a release";
+pub const PERIODS: &str = "periods of host announcements, s";
+pub const ELECTION: &str = "frames of an election";
+
+/// Linux records a packet twice within this time where it passes two interfaces.
+const TWICE_WITHIN: Duration = Duration::from_millis(5);
+/// Gaps are rounded to this.
+const GRAIN_MS: u128 = 250;
+
+/// By system and habit: how often each way of it was seen.
+pub type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
+
+/// Habits of one sender, once for each time.
+type Seen = Vec<(&'static str, String)>;
+
+/// Adds what a capture shows.
+pub fn count(packets: &[Captured], habits: &mut Habits) {
+    let mut by_sender: BTreeMap<_, Vec<&Captured>> = BTreeMap::new();
+    for packet in packets.iter().filter(|packet| packet.tcp.is_none()) {
+        let sent = by_sender.entry(*packet.from.ip()).or_default();
+        let mut recent =
+            sent.iter().rev().take_while(|it| packet.time.abs_diff(it.time) < TWICE_WITHIN);
+        if !recent.any(|it| it.ip_id == packet.ip_id && it.payload == packet.payload) {
+            sent.push(packet);
+        }
+    }
+    for sent in by_sender.values() {
+        let system = frames(sent).find_map(|(.., frame)| match frame {
+            BrowseFrame::HostAnnouncement(said) | BrowseFrame::LocalMasterAnnouncement(said) => {
+                system_of(said)
+            }
+            _ => None,
+        });
+        let Some(system) = system else { continue };
+        for (habit, way) in [of_names(sent), of_announcements(sent), of_elections(sent)].concat() {
+            *habits.entry((system, habit)).or_default().entry(way).or_default() += 1;
+        }
+    }
+}
+
+fn system_of(said: ServerAnnouncement<'_>) -> Option<&'static str> {
+    Some(match said.os_version {
+        _ if said.server_type.contains(ServerType::UNIX | ServerType::NT) => "Samba",
+        _ if said.browser_version == BROWSER_VERSION_95 => "Windows 95, 98",
+        [4, 0] if said.server_type.contains(ServerType::NT) => "Windows NT 4.0",
+        [5, 0] => "Windows 2000",
+        [5, 1] => "Windows XP",
+        [5, 2] => "Windows 2003",
+        _ => return None,
+    })
+}
+
+fn frames<'a>(
+    sent: &[&'a Captured],
+) -> impl Iterator<Item = (&'a Captured, NetbiosName, BrowseFrame<'a>)> {
+    let datagrams = sent.iter().filter(|packet| packet.has_port(datagram::PORT));
+    datagrams
+        .filter_map(|&packet| peek_frame(&packet.payload).map(|(to, frame)| (packet, to, frame)))
+}
+
+/// Runs of packets without a pause of so many seconds.
+fn series<T>(all: &[(Duration, T)], pause_s: u64) -> impl Iterator<Item = &[(Duration, T)]> {
+    all.chunk_by(move |a, b| b.0.abs_diff(a.0).as_secs() < pause_s)
+}
+
+/// `4, 750 ms apart`: by the median of the gaps.
+fn rhythm<T>(run: &[(Duration, T)]) -> String {
+    let mut gaps =
+        Vec::from_iter(run.windows(2).map(|two| two[1].0.abs_diff(two[0].0).as_millis()));
+    gaps.sort_unstable();
+    match gaps.get(gaps.len() / 2) {
+        Some(gap) => {
+            format!("{}, {} ms apart", run.len(), (gap + GRAIN_MS / 2) / GRAIN_MS * GRAIN_MS)
+        }
+        None => "1".into(),
+    }
+}
+
+fn of_names(sent: &[&Captured]) -> Seen {
+    let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for captured in sent.iter().filter(|packet| packet.has_port(name_service::PORT)) {
+        let Ok(packet) = NamePacket::decode(&captured.payload) else { continue };
+        let habit = match packet.opcode() {
+            Opcode::Registration => REGISTRATION,
+            Opcode::Release => RELEASE,
+            _ => continue,
+        };
+        if let (Some(question), Some(record), true) =
+            (packet.question, packet.additional, packet.flags.broadcast())
+        {
+            let said = (packet.flags.0, record.ttl);
+            by_name.entry((habit, question.name)).or_default().push((captured.time, said));
+        }
+    }
+    let mut seen = Seen::new();
+    for ((habit, _), all) in by_name {
+        for run in series(&all, 3) {
+            let (flags, ttl) = run[run.len() - 1].1;
+            seen.push((habit, format!("{}, the last {flags:04X}, TTL {ttl}", rhythm(run))));
+        }
+    }
+    seen
+}
+
+fn of_announcements(sent: &[&Captured]) -> Seen {
+    let (mut seen, mut periods) = (Seen::new(), Vec::new());
+    for (packet, _, frame) in frames(sent) {
+        let BrowseFrame::HostAnnouncement(said) = frame else { continue };
+        let (_, data) = peek_destination(&packet.payload).expect("a frame was read");
+        let envelope = MailslotWrite::decode(data).expect("a frame was read").envelope;
+        let way = format!("time-out {}, priority {}", envelope.timeout_ms, envelope.priority);
+        seen.push(("envelope of host announcements", way));
+        periods.extend((said.server_type != ServerType::NONE).then_some(said.period_ms / 1000));
+    }
+    // A shorter period is that of a new start.
+    for rising in periods.chunk_by(|a, b| a <= b) {
+        let steady = rising.partition_point(|period| Some(period) < rising.last());
+        seen.push((
+            PERIODS,
+            Vec::from_iter(rising[..=steady].iter().map(u32::to_string)).join(" "),
+        ));
+    }
+    seen
+}
+
+fn of_elections(sent: &[&Captured]) -> Seen {
+    let (mut searches, mut stands) = (Vec::new(), Vec::new());
+    for (packet, to, frame) in frames(sent) {
+        match frame {
+            BrowseFrame::AnnouncementRequest { .. } if to.suffix() == Suffix::LOCAL_MASTER => {
+                searches.push((packet.time, ()));
+            }
+            BrowseFrame::RequestElection(said) if said.criteria.0 > 0 => {
+                stands.push((packet.time, said))
+            }
+            _ => {}
+        }
+    }
+    let searches = series(&searches, 12).map(|run| ("requests for the master", rhythm(run)));
+    let elections = series(&stands, 4).map(|run| {
+        let is_frozen = run.iter().all(|(_, said)| said.uptime_ms == run[0].1.uptime_ms);
+        let uptime = if is_frozen { "one uptime" } else { "uptime runs" };
+        (ELECTION, format!("{}, {:?}, {uptime}", rhythm(run), run[0].1.criteria))
+    });
+    searches.chain(elections).collect()
+}

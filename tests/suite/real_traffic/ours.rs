@@ -1,0 +1,85 @@
+//! Captures of simulated runs, read as those of real networks are.
+
+use super::habits::{self, ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
+use super::{Remarks, captures, check, packets_of, say_skipped};
+use crate::captures_of_scenarios::{by_interface, dissect, tshark_is_there};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use winstorm::wire::browse::FrameKind;
+
+/// Runs a scenario of this folder.
+fn capture_of(scenario: &str, overrides: &[String], folder: &Path) -> PathBuf {
+    let mut program = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+    program.args(["run", &format!("tests/suite/real_traffic/{scenario}.toml"), "--pcap", "--out"]);
+    let output = program.arg(folder).args(overrides).output().expect("the program starts");
+    assert!(output.status.success(), "{output:?}");
+    folder.join("packets.pcapng")
+}
+
+fn our_habits() -> Habits {
+    let mut habits = Habits::new();
+    for profile in ["w98", "nt40", "w2k", "xp", "w2k3", "samba"] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let both = ["first", "second"].map(|host| format!("--set=host.{host}.profile={profile}"));
+        habits::count(&packets_of(&capture_of("one-system", &both, folder.path())), &mut habits);
+    }
+    habits
+}
+
+#[test]
+fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
+    if !tshark_is_there() {
+        return say_skipped("tshark is not installed, no frame of a run was read");
+    }
+    let (folder, mut remarks) = (tempfile::tempdir().expect("a temporary folder"), Remarks::new());
+    let capture = capture_of("every-frame", &[], folder.path());
+    assert_eq!(check(&capture, &mut remarks), [""; 0]);
+    for kind in FrameKind::ALL {
+        assert!(remarks.contains_key(&(138, format!("frames: {kind:?}"))), "no {kind:?} was sent");
+    }
+    for part in by_interface(&capture) {
+        assert_eq!(dissect(&part).1, [""; 0]);
+        let mut tshark = Command::new("tshark");
+        tshark.arg("-r").arg(part).args(["-n", "-T", "fields", "-e", "lanman.server.name"]);
+        let lists = String::from_utf8(tshark.output().expect("tshark runs").stdout).expect("text");
+        assert!(
+            lists.contains("NT,PDC,W98,WFW,XP"),
+            "{:?}",
+            Vec::from_iter(lists.split_whitespace())
+        );
+    }
+}
+
+#[test]
+fn profiles_send_what_real_systems_send() {
+    let (ours, mut real) = (our_habits(), Habits::new());
+    captures().iter().for_each(|file| habits::count(&packets_of(file), &mut real));
+    println!(
+        "\n| system | habit | captured, and how often | simulated |\n| --- | --- | --- | --- |"
+    );
+    for (key @ (system, habit), ways) in &real {
+        let captured = Vec::from_iter(ways.iter().map(|(way, count)| format!("{way} ({count}×)")));
+        let simulated = ours
+            .get(key)
+            .map_or(vec!["none in this run"], |ways| ways.keys().map(String::as_str).collect());
+        println!("| {system} | {habit} | {} | {} |", captured.join("<br>"), simulated.join("<br>"));
+    }
+    // What the captures show, written down for runs without them.
+    let claim = "4, 750 ms apart, the last 2810, TTL 300000";
+    for (systems, habit, way) in [
+        (
+            &["Windows 95, 98", "Windows 2000", "Windows XP", "Windows 2003"][..],
+            REGISTRATION,
+            claim,
+        ),
+        (&["Windows 2000", "Windows 2003"], RELEASE, "1, the last 3010, TTL 0"),
+        (&["Windows 2000", "Windows 2003"], PERIODS, "240 480 720"),
+        (&["Windows XP"], ELECTION, "4, 1000 ms apart, 10010F20, one uptime"),
+        (&["Windows 95, 98"], ELECTION, "4, 1000 ms apart, 01041500, one uptime"),
+    ] {
+        for key in systems.iter().map(|&system| (system, habit)) {
+            assert!(ours[&key].contains_key(way), "ours, {key:?}: {:?}", ours[&key]);
+            assert!(real.get(&key).is_none_or(|ways| ways.contains_key(way)), "real, {key:?}");
+        }
+    }
+}
