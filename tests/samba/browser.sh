@@ -3,9 +3,9 @@
 #
 #     tests/samba/browser.sh
 #
-# Three workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
+# Four workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
 # of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: nobody stands.
-# It takes some two minutes, nearly all of them waiting.
+# CORP: ours is master, and an nmbd domain master and WINS server. It takes some three minutes, mostly waiting.
 #
 # Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
 # ends with 0 where Samba (Debian: samba, samba-common-bin, smbclient), root or namespaces are missing;
@@ -25,8 +25,8 @@ begin
 find_winstorm
 
 ours=10.99.0.1 plain=10.99.0.2 strong=10.99.0.3 weak=10.99.0.4 newer=10.99.0.5 alone=10.99.0.6
-mute=10.99.0.7 desk=10.99.0.9
-join_by_wire ours plain strong weak newer alone mute desk
+mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20 desk=10.99.0.9
+join_by_wire ours plain strong weak newer alone mute branch head desk
 if [ -n "${CAPTURE:-}" ]; then
     dumpcap -q -i wire -w - > "$CAPTURE" 2>/dev/null &
     started+=("$!")
@@ -74,9 +74,12 @@ soon "browse says that nobody is there" "nobody answered.*status 1" browse desk
 start_samba plain "$smb1"
 start_samba newer "workgroup = MODERN"
 start_samba alone "workgroup = LONELY" "local master = no"
+start_samba head "$smb1" "workgroup = CORP" "wins support = yes" "domain master = yes" "local master = no"
 soon "nmbd is master" "^$plain$" masters BENCH
 soon "another nmbd is master of another workgroup" "^$newer$" masters MODERN
+soon "a third is domain master" "$head CORP<1b>" at desk nmblookup -s /dev/null -U $head --recursion "CORP#1b"
 
+start_ours branch --workgroup CORP --wins $head
 start_ours weak --workgroup MODERN --os-level 16 --preferred-master --backup
 start_ours ours --workgroup BENCH --backup --comment "made here"
 our_process=$!
@@ -96,6 +99,10 @@ soon "ours is in nmbd's list" '"OURS" +[0-9a-f]+ +"made here"' cat "$work/strong
 soon "ours fetches nmbd's list" "has fetched the lists of STRONG" cat "$work/ours.log"
 soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse desk
 soon "and finds them address by address" '"name": ?"STRONG"' browse desk --subnet 10.99.0.0/28 --format json
+
+soon "our master finds the domain master by WINS and fetches its list" "lists of HEAD" cat "$work/branch.log"
+soon "so does browse, outside the subnet" "domain master +HEAD +$head +lists.*master +BRANCH " \
+    browse desk --subnet 10.99.0.0/28 --domain CORP --wins $head
 
 # It answers for its names, and its broadcasts go to an address that is none on this wire (Q143153).
 ip -n mute addr flush dev wire && ip -n mute addr add $mute/16 brd + dev wire

@@ -4,6 +4,7 @@
 pub mod browser;
 pub mod cluster;
 pub mod samples;
+mod sessions;
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
