@@ -52,6 +52,26 @@ shut_down = \"ghost\"
 
 // Workloads.
 
+#[test]
+fn people_browse_at_their_pace_and_within_their_hours() {
+    let result = run(r#"
+title = "browsing"
+duration = "1h"
+subnet.office = "10.0.0.0/24"
+host."desk-{1..3}" = { on = "office", browser = true }
+[workload.people.browsing]
+hosts = "browsers"
+every = "5min"
+law = "fixed"
+from = "10min"
+until = "30min"
+"#);
+    assert_eq!(
+        ["browse.requests", "browse.success"].map(|name| figure(&result, name)),
+        [12.0, 100.0]
+    );
+}
+
 /// When the hosts of a storm of 100 s from 00:10 on are switched on, in seconds from its begin.
 fn storm(law: &str) -> Vec<f64> {
     let text = format!(
