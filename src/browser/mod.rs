@@ -30,3 +30,6 @@ pub use io::{
 pub use list::{BrowseEntry, BrowseList, KnownFrom};
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
 pub use topics::topic_of;
+
+#[cfg(test)]
+mod tests;

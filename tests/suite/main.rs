@@ -9,6 +9,7 @@
 
 mod ask;
 mod browsers;
+mod browser_reality;
 mod can_fail;
 mod captures;
 mod captures_of_scenarios;

@@ -1,10 +1,10 @@
-//! Every documented rule of WINS and of the cluster service is shown by a test, and listings say by which.
+//! Every documented rule of WINS, clusters and browsers is shown by a test, and listings say by which.
 //!
 //! The rules stand in `tests/wins_rules.txt`. A test names those it shows in a comment directly above it,
 //! `// rule: id, id` or `// rule: prefix/*`; a scenario file does the same with `# rule: id`. A pattern is
 //! for tests that go through every rule of their prefix. What is found is written down in
 //! `docs/wins-rules.md`, refreshed by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
-//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`.
+//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and for browsers.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -28,7 +28,7 @@ struct Book {
     not_shown_max: usize,
 }
 
-const BOOKS: [Book; 2] = [
+const BOOKS: [Book; 3] = [
     Book {
         rules: "tests/wins_rules.txt",
         listing: "docs/wins-rules.md",
@@ -48,6 +48,15 @@ const BOOKS: [Book; 2] = [
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
+    },
+    Book {
+        rules: "tests/browser_rules.txt",
+        listing: "docs/browser-rules.md",
+        of: "browsers",
+        legend: "\"Seen\" is what captures of real networks show, \"measured\" what nmbd 4.17 did.",
+        mark: "browser rule: ",
+        too_few: 60,
+        not_shown_max: 5,
     },
 ];
 

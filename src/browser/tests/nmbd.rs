@@ -1,0 +1,88 @@
+//! What nmbd was seen to do with single frames.
+
+use super::bench::*;
+
+fn two() -> Bench {
+    let mut bench = Bench::of(&[(Samba, Server); 2]);
+    bench.wait(3600).sent.clear();
+    bench
+}
+
+// browser rule: samba/twice, samba/no-backups
+#[test]
+fn a_broadcast_is_answered_at_once_and_twice() {
+    let mut bench = two();
+    bench.say(name("LAB", 0x1D), BrowseFrame::GetBackupListRequest { count: 4, token: 7 });
+    bench.say(
+        name("LAB", 0x1E),
+        BrowseFrame::AnnouncementRequest { unused: 0, name: b"X", nul_first: false },
+    );
+    bench.say(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H1" });
+    let mut room = Vec::new();
+    let answer = BrowseFrame::GetBackupListResponse {
+        token: 7,
+        names: BackupNames::new([&b"H0"[..]], &mut room),
+    };
+    assert_eq!(bench.frames(0, FrameKind::GetBackupListResponse), [answer; 2]);
+    let said = bench.frames(1, FrameKind::HostAnnouncement);
+    assert!(
+        matches!(
+            said[..],
+            [_, BrowseFrame::HostAnnouncement(ServerAnnouncement { period_ms: 240_000, .. })]
+        ),
+        "{said:?}"
+    );
+    assert!(bench.with_role(Backup).is_empty());
+}
+
+// browser rule: samba/period-zero
+#[test]
+fn a_period_of_no_whole_second_never_ends() {
+    let mut bench = two();
+    bench
+        .announce(server("A", 0))
+        .announce(ServerAnnouncement { period_ms: 720, ..server("B", 0) })
+        .announce(server("C", 1));
+    assert_eq!(bench.wait(86_400).list(0, ListKind::Servers), "A B H0 H1");
+}
+
+// browser rule: samba/criteria, samba/rival
+#[test]
+fn a_former_master_keeps_a_bit() {
+    let mut bench = Bench::of(&[(Samba, Server)]);
+    bench.say(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(30);
+    let said =
+        ServerAnnouncement { server_type: ServerType::MASTER_BROWSER, ..server("RIVAL", 60) };
+    assert!(
+        bench
+            .say(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said))
+            .with_role(Master)
+            .is_empty()
+    );
+    assert_eq!(bench.wait(30).criteria(0), [0x1401_0F02, 0x1401_0F07, 0x1401_0F03]);
+    assert_eq!(bench.frames(0, FrameKind::ResetState), [BrowseFrame::ResetState { options: 2 }]);
+    assert_eq!(Bench::of(&[(Samba, PrimaryController)]).criteria(0), [0x1401_0F8A]);
+}
+
+// browser rule: samba/member-forces
+#[test]
+fn a_member_that_finds_no_master_forces_an_election_without_a_name() {
+    let mut bench = Bench::default();
+    bench
+        .add(Samba, Server, |profile| profile.maintain_server_list = MaintainServerList::No)
+        .wait(700);
+    assert_eq!(
+        bench.frames(0, FrameKind::RequestElection),
+        [BrowseFrame::RequestElection(Default::default()); 3]
+    );
+}
+
+// browser rule: samba/nine-days
+#[test]
+fn what_was_fetched_stays_nine_days() {
+    let mut bench = Bench::of(&[(Samba, PrimaryController)]);
+    bench.announce(server("A", 60)).subnet = 1;
+    bench.add(Samba, Server, |_| {}).wait(9 * 86_400);
+    assert_eq!([0, 1].map(|n| bench.list(n, ListKind::Servers)), ["H0 H1", "A H0 H1"]);
+    assert_eq!(bench.wait(100).list(1, ListKind::Servers), "H0 H1");
+}

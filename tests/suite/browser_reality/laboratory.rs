@@ -1,0 +1,156 @@
+//! A whole simulated run, watched as the real ones were: by a capture, and by a look at a list every second.
+
+use crate::lab;
+use std::cell::RefCell;
+use std::rc::Rc;
+use winstorm::explore::{self, RunOptions};
+use winstorm::net::{Capture, Frame};
+use winstorm::wire::browse::{BrowseFrame, FrameKind, peek_frame};
+use winstorm::wire::{datagram, session};
+
+/// A scenario in the making: subnets a, b and c at one router, and one domain.
+#[derive(Clone)]
+pub struct Setting {
+    text: String,
+    seed: u64,
+}
+
+/// What was seen: seconds, the sender's number, the port it went to, and the payload; and the watched lists.
+pub struct Recording {
+    packets: Vec<Packet>,
+    lists: Vec<(String, Vec<(f64, f64)>)>,
+}
+
+type Packet = (f64, u8, u16, Vec<u8>);
+
+struct Tap(Rc<RefCell<Vec<Packet>>>);
+
+impl Capture for Tap {
+    fn frame(&mut self, frame: &Frame<'_>) {
+        let (time, from) =
+            (frame.time.as_secs_f64(), frame.header.source.ip().octets()[3] - FIRST_ADDRESS);
+        let mut packets = self.0.borrow_mut();
+        // What crosses the router is seen on both sides.
+        let is_routed = packets
+            .iter()
+            .rev()
+            .take_while(|seen| time - seen.0 < 0.1)
+            .any(|seen| seen.1 == from && seen.3 == frame.payload);
+        if !is_routed {
+            packets.push((time, from, frame.header.destination.port(), frame.payload.to_vec()));
+        }
+    }
+}
+
+const FIRST_ADDRESS: u8 = 10;
+
+impl Setting {
+    pub fn new(seed: u64) -> Setting {
+        let text = "subnet = { a = '10.77.1.0/24', b = '10.77.2.0/24', c = '10.77.3.0/24' }\n\
+                    router.r.on = ['a', 'b', 'c']\ndomain.lab = 'LAB'\n";
+        Setting { text: text.into(), seed }
+    }
+
+    /// Seconds below `most` that depend on the seed and on `what`.
+    pub fn some(&self, what: &str, most: f64) -> f64 {
+        winstorm::base::Streams::new(self.seed).stream(what).below((most * 1e3) as u64) as f64 / 1e3
+    }
+
+    /// Host `hN`, on subnet a below 10, on b below 20, else on c. `keys` are further lines of its table.
+    pub fn host(mut self, n: u8, profile: &str, starts: f64, keys: &str) -> Setting {
+        let (on, third) = (char::from(b'a' + n / 10), 1 + n / 10);
+        let plain = if keys.contains("browser") { "" } else { "browser = true" };
+        self.text += &format!(
+            "[host.h{n}]\non = '{on}'\naddress = '10.77.{third}.{}'\nprofile = '{profile}'\n\
+             boot = '{:.0}ms'\nboot_takes = '0s'\nnbt.domain = 'lab'\n{plain}\n{keys}\n",
+            FIRST_ADDRESS + n,
+            starts * 1e3
+        );
+        self
+    }
+
+    /// A `fault` or a `step`.
+    pub fn at(mut self, table: &str, at: f64, what: &str) -> Setting {
+        self.text += &format!("[[{table}]]\nat = '{:.0}ms'\n{what}\n", at * 1e3);
+        self
+    }
+
+    pub fn watch(mut self, n: u8) -> Setting {
+        self.text += &format!("[[probe]]\nname = 'list {n}'\nbrowse_list = 'h{n}'\nevery = '1s'\n");
+        self
+    }
+
+    pub fn run(self, seconds: f64) -> Recording {
+        let plan =
+            lab::plan(&format!("title = 'laboratory'\nduration = '{seconds:.0}s'\n{}", self.text));
+        let packets = Rc::new(RefCell::new(Vec::new()));
+        let capture: Box<dyn Capture> = Box::new(Tap(packets.clone()));
+        let options =
+            RunOptions { seed: Some(self.seed), capture: Some(capture), ..RunOptions::default() };
+        let series = explore::run("laboratory", &plan, options).expect("a world").series;
+        Recording {
+            packets: packets.take(),
+            lists: series.into_iter().map(|line| (line.chart, line.points)).collect(),
+        }
+    }
+}
+
+impl Recording {
+    /// Time, sender and frame.
+    pub fn frames(&self, kind: FrameKind) -> impl Iterator<Item = (f64, u8, BrowseFrame<'_>)> {
+        let datagrams = self.packets.iter().filter(|seen| seen.2 == datagram::PORT);
+        datagrams
+            .filter_map(|seen| Some((seen.0, seen.1, peek_frame(&seen.3)?.1)))
+            .filter(move |seen| seen.2.kind() == kind)
+    }
+
+    /// When a host, or for 0 any, sent such frames, from a moment on.
+    pub fn times(&self, n: u8, kind: FrameKind, from: f64) -> Vec<f64> {
+        self.frames(kind)
+            .filter(|seen| (n == 0 || seen.1 == n) && seen.0 >= from)
+            .map(|seen| seen.0)
+            .collect()
+    }
+
+    /// The first of them.
+    pub fn first(&self, n: u8, kind: FrameKind, from: f64) -> f64 {
+        nth(&self.times(n, kind, from), 0)
+    }
+
+    /// When a host sent payloads that fit to a port.
+    pub fn sent(&self, n: u8, port: u16, fits: impl Fn(&[u8]) -> bool) -> Vec<f64> {
+        self.packets
+            .iter()
+            .filter(|seen| (seen.1, seen.2) == (n, port) && fits(&seen.3))
+            .map(|seen| seen.0)
+            .collect()
+    }
+
+    /// When it began to fetch lists.
+    pub fn fetches(&self, n: u8) -> Vec<f64> {
+        bursts(self.sent(n, session::PORT, |bytes| !bytes.is_empty()), 1.0)
+    }
+
+    /// When a watched list first had so many servers, from a moment on. A host that keeps none has 0.
+    pub fn lists(&self, n: u8, servers: impl std::ops::RangeBounds<u32>, from: f64) -> f64 {
+        let points =
+            &self.lists.iter().find(|list| list.0 == format!("list {n}")).expect("it is watched").1;
+        points
+            .iter()
+            .find(|point| point.0 >= from && servers.contains(&(point.1 as u32)))
+            .map_or(f64::INFINITY, |point| point.0)
+    }
+}
+
+/// What never happened is infinitely late.
+pub fn nth(times: &[f64], place: usize) -> f64 {
+    times.get(place).copied().unwrap_or(f64::INFINITY)
+}
+
+/// The moments that follow a longer silence.
+pub fn bursts(times: Vec<f64>, silence: f64) -> Vec<f64> {
+    (0..times.len())
+        .filter(|&i| i == 0 || times[i] - times[i - 1] > silence)
+        .map(|i| times[i])
+        .collect()
+}
