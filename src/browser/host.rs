@@ -87,7 +87,7 @@ impl BrowserHost {
 
     /// A list of an adapter's browser; `None` if there is no such adapter.
     pub fn list(&self, adapter: u8, kind: ListKind) -> Option<&BrowseList> {
-        self.endpoints.get(usize::from(adapter)).map(|own| &own.lists[kind as usize])
+        self.endpoints.get(usize::from(adapter)).map(|own| own.shown(kind))
     }
 
     /// What it [listens](BrowserOutput::Listen) for at an adapter.
@@ -215,7 +215,7 @@ impl Machine for BrowserHost {
             BrowserInput::Datagram { adapter, broadcast, bytes } => {
                 self.at(adapter, now, out, |turn| turn.datagram(broadcast, bytes))
             }
-            BrowserInput::Woken(adapter) => self.at(adapter, now, out, |turn| turn.nmbd_turn()),
+            BrowserInput::Woken(adapter) => self.at(adapter, now, out, |turn| turn.nmbd_woken()),
             BrowserInput::Stream(stream, event) => {
                 let lists = OwnLists(&self.computer, &self.endpoints);
                 self.sessions.stream(stream, event, &lists, now.time, &mut done);
@@ -308,7 +308,7 @@ impl ListSource for OwnLists<'_> {
             (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
                 && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
         };
-        let entries = own.lists[kind as usize].beginning_at(first).iter().filter(fits);
+        let entries = own.shown(kind).beginning_at(first).iter().filter(fits);
         if let Some(most) = self.0.config.profile.listed_name_max
             && kind == ListKind::Servers
             && entries.clone().any(|entry| entry.name.base().len() > most.into())

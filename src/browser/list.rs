@@ -177,6 +177,21 @@ impl BrowseList {
         changes
     }
 
+    /// Becomes a copy of another.
+    pub(super) fn copy(&mut self, of: &BrowseList) -> ListChanges {
+        let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
+            Vec::from_iter(
+                a.entries
+                    .iter()
+                    .filter(|entry| b.get(entry.name).is_none())
+                    .map(|entry| (entry.name, is_new)),
+            )
+        };
+        let changes = [only_in(self, of, false), only_in(of, self, true)].concat();
+        self.clone_from(of);
+        changes
+    }
+
     fn count(&mut self, is_local: bool, expires: SimTime) {
         self.local += u32::from(is_local);
         if expires < self.sweep_at.unwrap_or(SimTime::MAX) {

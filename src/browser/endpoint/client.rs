@@ -5,7 +5,7 @@ use super::state::{Errand, FetchFor, OpenBrowse};
 use super::turn::BrowserTurn;
 use crate::browser::datagram::DatagramRoute;
 use crate::browser::fetch::{FetchFailure, FetchedList, ListQuestion};
-use crate::browser::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause};
+use crate::browser::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use crate::browser::list::BrowseEntry;
 use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, name_of};
 use crate::wire::{NetbiosName, Suffix};
@@ -48,9 +48,10 @@ impl BrowserTurn<'_> {
         let (why, domain) = (FetchFor::User(browse.request), browse.domain);
         if domain == self.host.domain
             && self.own.role >= BrowserRole::Backup
-            && !self.servers().entries().is_empty()
+            && !self.own.shown(ListKind::Servers).entries().is_empty()
         {
-            let own = self.servers().entries().iter().map(BrowseEntry::said).collect();
+            let own =
+                self.own.shown(ListKind::Servers).entries().iter().map(BrowseEntry::said).collect();
             return self.show(&browse, Ok(own));
         }
         let known = Vec::from_iter(

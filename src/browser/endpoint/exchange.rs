@@ -29,8 +29,8 @@ const FAILURES_TO_STOP: u8 = 5;
 const RECOVERY: SimDuration = SimDuration::from_hours(2);
 /// A local master lets the domain master fetch first, or it would get its own dead back. The length is chosen.
 const HEAD_START: SimDuration = SimDuration::from_secs(2);
-/// nmbd calls a local master back no sooner (measured: 70 to 90 s, with the turns of its loop).
-const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(60);
+/// nmbd calls a local master back when more than a minute has passed (measured: 70 to 90 s, with its loop).
+const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);
 /// Local masters that may wait for the domain master at once. Chosen, against floods.
 const VISITS_MAX: usize = 1024;
 
@@ -212,8 +212,9 @@ impl BrowserTurn<'_> {
         match lists {
             Ok(lists) => {
                 self.own.failures = 0;
-                for (kind, list) in self.fetch_order().into_iter().zip(lists) {
-                    self.merge(kind, list.iter(), from);
+                match &mut self.own.nmbd {
+                    Some(nmbd) => nmbd.fetched.push((from, lists)),
+                    None => self.take_lists(from, &lists),
                 }
             }
             Err(_) if why == FetchFor::Backup => self.backup_failed(server),
@@ -222,6 +223,12 @@ impl BrowserTurn<'_> {
                 self.log(BrowserEvent::FetchFailed, Some(server));
             }
             Err(_) => {}
+        }
+    }
+
+    pub fn take_lists(&mut self, from: KnownFrom, lists: &[FetchedList]) {
+        for (kind, list) in self.fetch_order().into_iter().zip(lists) {
+            self.merge(kind, list.iter(), from);
         }
     }
 

@@ -166,6 +166,8 @@ impl BrowserTurn<'_> {
             | NameReply::NodeStatus { request, .. }
             | NameReply::DomainMasters { request, .. } => {
                 let Some(errand) = self.end(request) else { return };
+                self.nmbd_woken();
+                self.nmbd_was_answered();
                 self.errand_done(errand, reply);
             }
             _ => return,

@@ -10,16 +10,21 @@
 use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
 use super::turn::BrowserTurn;
 use crate::base::{SimDuration, SimTime};
-use crate::browser::io::{BrowserOutput, ElectionCause};
+use crate::browser::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::Suffix;
 use crate::wire::browse::ElectionRequest;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
-const IDLE_WAIT: SimDuration = SimDuration::from_secs(10);
+/// Captures show that the system lets it sleep a thousandth longer than it asks.
+const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
 /// It stands no sooner after its start: it must have its 1E name.
 const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
+/// Between two writings of browse.dat, and how long an answered question keeps it busy. Neither is seen on the
+/// wire: they are inferred from when that file changes.
+const FILE_GAP: SimDuration = SimDuration::from_secs(5);
+const QUESTION_LASTS: SimDuration = SimDuration::from_secs(2);
 
 fn whole_second(time: SimTime) -> SimTime {
     SimTime(time.0 - time.0 % SECOND.0)
@@ -27,7 +32,12 @@ fn whole_second(time: SimTime) -> SimTime {
 
 impl NmbdLoop {
     pub fn new(now: SimTime) -> NmbdLoop {
-        NmbdLoop { waits_since: now, elections_at: whole_second(now), ..NmbdLoop::default() }
+        NmbdLoop {
+            waits_since: now,
+            elections_at: whole_second(now),
+            file_at: whole_second(now),
+            ..NmbdLoop::default()
+        }
     }
 
     /// Reckons the idle turns before now, and returns the clock of the next turn.
@@ -40,6 +50,7 @@ impl NmbdLoop {
     fn is_busy(&self, own: &Endpoint) -> bool {
         let election = &own.election;
         self.needs_election
+            || self.busy_until.is_some()
             || election.candidacy != Candidacy::Idle
             || election.claims.is_some()
             || !own.errands.is_empty()
@@ -57,8 +68,9 @@ impl BrowserTurn<'_> {
         while self.own.nmbd.is_some() {
             self.nmbd_elect();
             self.act_on_timers();
+            self.nmbd_finish_turn();
+            let has_names = self.clock >= whole_second(self.host.booted) + NAMES_TAKE;
             self.clock = whole_second(self.now.time);
-            let has_names = self.now.time >= self.host.booted + NAMES_TAKE;
             let Some(nmbd) = &mut self.own.nmbd else { return };
             nmbd.waits_since = self.now.time;
             if nmbd.needs_election && has_names && self.own.election.candidacy == Candidacy::Idle {
@@ -70,11 +82,44 @@ impl BrowserTurn<'_> {
         }
     }
 
+    /// A broadcast of the name service wakes it, its own too.
+    pub fn nmbd_woken(&mut self) {
+        (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_turn());
+    }
+
+    /// browse.dat is written before what was fetched is collected: that shows a turn later.
+    fn nmbd_finish_turn(&mut self) {
+        let Some(nmbd) = &mut self.own.nmbd else { return };
+        nmbd.busy_until.take_if(|until| *until <= self.clock);
+        let fetched = std::mem::take(&mut nmbd.fetched);
+        if self.clock >= nmbd.file_at + FILE_GAP {
+            nmbd.file_at = self.clock;
+            self.nmbd_write_file();
+        }
+        fetched.into_iter().for_each(|(from, lists)| self.take_lists(from, &lists));
+    }
+
+    pub fn nmbd_write_file(&mut self) {
+        let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_file_old) else { return };
+        nmbd.is_file_old = false;
+        let changes = [ListKind::Servers, ListKind::Domains]
+            .map(|kind| (kind, nmbd.file[kind as usize].copy(&self.own.lists[kind as usize])));
+        changes.into_iter().for_each(|(kind, changes)| self.tell_changes(kind, changes));
+    }
+
+    pub fn nmbd_was_answered(&mut self) {
+        if let Some(nmbd) = &mut self.own.nmbd {
+            nmbd.busy_until = Some(whole_second(self.now.time) + QUESTION_LASTS);
+        }
+    }
+
     /// Tells the world whether other hosts' packets matter now.
     pub fn nmbd_tell_alertness(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
         let on = self.own.is_started
-            && self.own.nmbd.as_ref().is_some_and(|nmbd| is_due || nmbd.is_busy(self.own));
+            && self.own.nmbd.as_ref().is_some_and(|nmbd| {
+                is_due || nmbd.is_file_old || !nmbd.fetched.is_empty() || nmbd.is_busy(self.own)
+            });
         if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_alert != on) {
             nmbd.is_alert = on;
             self.out.push(BrowserOutput::Overhear { adapter: self.own.adapter, on });

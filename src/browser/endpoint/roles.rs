@@ -74,6 +74,7 @@ impl BrowserTurn<'_> {
         self.end_browses();
         (self.own.is_started, self.own.timers, self.own.errands, self.own.browsers) =
             Default::default();
+        self.nmbd_write_file();
         self.nmbd_tell_alertness();
         self.own.nmbd = None;
     }
@@ -175,6 +176,7 @@ impl BrowserTurn<'_> {
     }
 
     pub fn name_held(&mut self, name: NetbiosName) {
+        self.nmbd_woken();
         let last = self.master_names()[1];
         match self.own.election.claims.take_if(|claimed| *claimed == name) {
             Some(_) if name == last => self.become_master(),

@@ -2,9 +2,9 @@
 
 use crate::base::{RestingStream, SimTime, Streams, earliest};
 use crate::browser::datagram::DatagramService;
-use crate::browser::fetch::{FetchOrder, ListQuestion};
-use crate::browser::io::{BrowseFailure, BrowserRole};
-use crate::browser::list::BrowseList;
+use crate::browser::fetch::{FetchOrder, FetchedList, ListQuestion};
+use crate::browser::io::{BrowseFailure, BrowserRole, ListKind};
+use crate::browser::list::{BrowseList, KnownFrom};
 use crate::browser::profile::{BrowserConfig, DomainRole};
 use crate::wire::NetbiosName;
 use std::net::Ipv4Addr;
@@ -95,6 +95,14 @@ pub struct NmbdLoop {
     pub has_won: bool,
     /// Whether it has sent a broadcast, which wakes it too.
     pub hears_itself: bool,
+    /// A question that was answered keeps it busy until its clock says this.
+    pub busy_until: Option<SimTime>,
+    /// What child processes have fetched, and it has yet to collect.
+    pub fetched: Vec<(KnownFrom, Vec<FetchedList>)>,
+    /// browse.dat, which is what smbd hands out; whether the lists have changed since; its clock when it last looked.
+    pub file: [BrowseList; 2],
+    pub is_file_old: bool,
+    pub file_at: SimTime,
 }
 
 /// Why lists are fetched.
@@ -153,7 +161,7 @@ pub struct Endpoint {
     /// Where it is in the periods of its own announcements and of its domain's.
     pub announced: [u8; 2],
     pub update_count: u8,
-    /// By [`ListKind`](crate::browser::ListKind).
+    /// By [`ListKind`].
     pub lists: [BrowseList; 2],
     /// A master's backups.
     pub backups: Vec<NetbiosName>,
@@ -194,6 +202,11 @@ impl Endpoint {
             browsers: Vec::new(),
             token: 0,
         }
+    }
+
+    /// A list as it is handed out.
+    pub fn shown(&self, kind: ListKind) -> &BrowseList {
+        &self.nmbd.as_ref().map_or(&self.lists, |nmbd| &nmbd.file)[kind as usize]
     }
 
     /// When a timer or an entry of a list is next due.

@@ -100,6 +100,13 @@ impl BrowserTurn<'_> {
     /// Changes a list, and tells what came and went.
     pub fn change(&mut self, kind: ListKind, how: impl FnOnce(&mut BrowseList) -> ListChanges) {
         let changes = how(&mut self.own.lists[kind as usize]);
+        match &mut self.own.nmbd {
+            Some(nmbd) => nmbd.is_file_old = true,
+            None => self.tell_changes(kind, changes),
+        }
+    }
+
+    pub fn tell_changes(&mut self, kind: ListKind, changes: ListChanges) {
         if !changes.is_empty() {
             self.observe(BrowserObservation::Listed(kind, changes));
         }

@@ -152,7 +152,9 @@ fn a_session_is_used_again_for_ten_minutes() {
 #[test]
 fn a_client_asks_anew_when_its_three_browsers_have_failed() {
     let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
-    bench.add(W95, Workstation, |_| {}).wait(60);
+    bench
+        .add(W95, Workstation, |profile| profile.maintain_server_list = MaintainServerList::No)
+        .wait(60);
     for _ in 0..10 {
         assert!(bench.browse(4).is_ok());
     }

@@ -133,8 +133,12 @@ impl Recording {
 
     /// When a watched list first had so many servers, from a moment on. A host that keeps none has 0.
     pub fn lists(&self, n: u8, servers: impl std::ops::RangeBounds<u32>, from: f64) -> f64 {
-        let points =
-            &self.lists.iter().find(|list| list.0 == format!("list {n}")).expect("it is watched").1;
+        let points = &self
+            .lists
+            .iter()
+            .find(|list| list.0 == format!("probe-list {n}"))
+            .expect("it is watched")
+            .1;
         points
             .iter()
             .find(|point| point.0 >= from && servers.contains(&(point.1 as u32)))

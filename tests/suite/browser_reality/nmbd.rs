@@ -110,8 +110,8 @@ fn equals(seed: u64, figures: &mut Figures) {
         Between(5.0, 5.0),
         run.times(0, RequestElection, 0.0).len() as f64,
     );
-    let gap = setting.some("gap", 1.0);
-    let run = setting.host(1, "samba", t, "").host(2, "samba", t + gap, "").run(280.0);
+    let [first, second] = ["first", "second"].map(|host| t + setting.some(host, 1.0));
+    let run = setting.host(1, "samba", first, "").host(2, "samba", second, "").run(280.0);
     let has_none = !is_master(&run, 1) && !is_master(&run, 2);
     figures.note(
         "C3 equals within a second: no master after 280 s",
