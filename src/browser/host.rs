@@ -55,6 +55,7 @@ impl BrowserHost {
                 domain,
                 role,
                 was_promoted: false,
+                has_wins: false,
                 runs: true,
                 booted: SimTime::ZERO,
                 chance,
@@ -220,7 +221,8 @@ impl Machine for BrowserHost {
                 let lists = OwnLists(&self.computer, &self.endpoints);
                 self.sessions.stream(stream, event, &lists, now.time, &mut done);
             }
-            BrowserInput::Name(NameReply::Settings { scope, node_type, .. }) => {
+            BrowserInput::Name(NameReply::Settings { scope, node_type, has_server }) => {
+                self.computer.has_wins = *has_server;
                 self.learn_settings(scope, *node_type, now, out)
             }
             BrowserInput::Name(reply) => self.at_all(now, out, |turn| turn.name_reply(reply)),
@@ -308,13 +310,18 @@ impl ListSource for OwnLists<'_> {
             (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
                 && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
         };
-        let entries = own.shown(kind).beginning_at(first).iter().filter(fits);
+        let all = own.shown(kind).beginning_at(first).iter();
+        let entries = all.clone().filter(fits);
         if let Some(most) = self.0.config.profile.listed_name_max
             && kind == ListKind::Servers
             && entries.clone().any(|entry| entry.name.base().len() > most.into())
         {
             return Err(INTERNAL_ERROR);
         }
-        Ok(Box::new(entries.map(BrowseEntry::said)))
+        Ok(match types {
+            // Of these it is known how many there are, which every part of a long answer says.
+            ServerType::NONE => Box::new(all.map(BrowseEntry::said)),
+            _ => Box::new(entries.map(BrowseEntry::said)),
+        })
     }
 }

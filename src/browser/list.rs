@@ -152,8 +152,10 @@ impl BrowseList {
         replaces: Option<KnownFrom>,
         most: u32,
     ) -> ListChanges {
-        fetched.sort_by_key(|entry| entry.name);
-        fetched.dedup_by_key(|entry| entry.name);
+        if !fetched.is_sorted_by(|a, b| a.name < b.name) {
+            fetched.sort_by_key(|entry| entry.name);
+            fetched.dedup_by_key(|entry| entry.name);
+        }
         let (mut fetched, mut new) = (fetched.into_iter().peekable(), Vec::new());
         let mut changes = self.retain(|own| {
             new.extend(std::iter::from_fn(|| fetched.next_if(|entry| entry.name < own.name)));

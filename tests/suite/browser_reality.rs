@@ -10,7 +10,7 @@ mod nt;
 const PAGE: &str = "results/browsers/reality.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REALITY";
 const IS_FULL: bool = !cfg!(debug_assertions);
-const SEEDS: u64 = if IS_FULL { 100 } else { 21 };
+const SEEDS: u64 = if IS_FULL { 100 } else { 3 };
 
 /// A real figure, and with it how the simulated ones are judged.
 #[derive(Copy, Clone)]

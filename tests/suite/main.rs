@@ -8,8 +8,8 @@
 //! program as a server, and clients), `cluster_support`, `net_support`.
 
 mod ask;
-mod browsers;
 mod browser_reality;
+mod browsers;
 mod can_fail;
 mod captures;
 mod captures_of_scenarios;

@@ -50,7 +50,7 @@ impl BrowserTurn<'_> {
         if self.is_primary() {
             let request = self.begin(Errand::Domains);
             self.call(NameCall::DomainMasters { request });
-        } else if self.profile.knows_domain_master {
+        } else if self.profile.knows_domain_master && (self.host.has_wins || !self.profile.nmbd) {
             self.resolve(self.group(Suffix::DOMAIN_MASTER), Errand::DomainMaster);
         }
     }
@@ -135,10 +135,19 @@ impl BrowserTurn<'_> {
     pub fn pay_visits(&mut self) {
         let due = Vec::from_iter(self.own.visits.extract_if(.., |visit| visit.0 <= self.clock));
         for (_, why, server, at) in due {
+            if self.profile.nmbd && why != FetchFor::Master {
+                // From the first on it keeps a period of its own (measured), until a fetch fails.
+                self.own.visits.push((
+                    self.clock + self.profile.master_periodicity,
+                    why,
+                    server,
+                    at,
+                ));
+            }
             self.fetch(why, server, at, self.questions(why, server));
         }
         self.own.timers[BrowserTimer::Visit as usize] =
-            self.own.visits.first().map(|visit| visit.0);
+            self.own.visits.iter().map(|visit| visit.0).min();
     }
 
     fn fetch_order(&self) -> [ListKind; 2] {
@@ -222,7 +231,7 @@ impl BrowserTurn<'_> {
                 self.own.domain_master = None;
                 self.log(BrowserEvent::FetchFailed, Some(server));
             }
-            Err(_) => {}
+            Err(_) => self.own.visits.retain(|visit| visit.1 != why),
         }
     }
 

@@ -19,6 +19,7 @@ pub struct Computer {
     pub domain: NetbiosName,
     pub role: DomainRole,
     pub was_promoted: bool,
+    pub has_wins: bool,
     /// Whether the browser service runs, beside the server.
     pub runs: bool,
     pub booted: SimTime,
@@ -169,7 +170,7 @@ pub struct Endpoint {
     pub master: Option<NetbiosName>,
     pub failures: u8,
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
-    /// Fetches that wait for their time, in its order.
+    /// Fetches that wait for their time.
     pub visits: Vec<(SimTime, FetchFor, NetbiosName, Ipv4Addr)>,
     pub errands: Vec<(u32, Errand)>,
     pub browses: Vec<OpenBrowse>,

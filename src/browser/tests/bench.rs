@@ -308,6 +308,11 @@ impl Bench {
                     names: names.into_iter().map(|name| NodeStatusName { name, flags }).collect(),
                 }
             }
+            NameCall::Settings => NameReply::Settings {
+                scope: ScopeId::none(),
+                node_type: NodeType::H,
+                has_server: true,
+            },
             NameCall::DomainMasters { request } => {
                 NameReply::DomainMasters { request, masters: self.wins_domains.clone() }
             }

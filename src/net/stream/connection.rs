@@ -514,7 +514,8 @@ impl Connection {
     fn emit(&mut self, flags: u8, sequence: u32, count: usize, out: &mut Outbox<StreamOutput>) {
         let offset = sequence.wrapping_sub(self.send_unacked) as usize;
         let part = if count > 0 { offset..offset + count } else { 0..0 };
-        let payload = out.write(|bytes| bytes.extend(self.buffer.range(part)));
+        let payload =
+            out.write(|bytes| bytes.extend_from_slice(&self.buffer.make_contiguous()[part]));
         let mut acknowledgement = 0;
         if flags & ACK != 0 {
             acknowledgement = self.receive_next;

@@ -98,7 +98,8 @@ impl<'a> ServerEnum<'a> {
         while let Some(entry) = entries.next() {
             len += if self.has_details { ENTRY_LEN + entry.comment.len() + 1 } else { NAME_LEN };
             if len > self.buffer.into() {
-                left = 1 + entries.count();
+                let (least, most) = entries.size_hint();
+                left = 1 + if most == Some(least) { least } else { entries.count() };
                 break;
             }
             fitting.push(entry);

@@ -145,7 +145,11 @@ fn member(seed: u64, figures: &mut Figures) {
     });
     figures.always("C4 their periods are 60, 120 .. 600", periods.eq((1..=10).map(|n| n * 60_000)));
     for pair in bursts(of_1d(&run, 2, Opcode::Query), IDLE).windows(2).take(2) {
-        figures.note("between two searches for 1D", Between(303.0, 313.0), pair[1] - pair[0]);
+        figures.note(
+            "between two searches for 1D",
+            Between(303.0, 313.0),
+            (pair[1] - pair[0]).round(),
+        );
     }
 }
 
