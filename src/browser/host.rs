@@ -283,7 +283,8 @@ impl Machine for BrowserHost {
     }
 }
 
-/// What a host answers to NetServerEnum2: the lists of the adapter that was called (MS-BRWS 3.3.5.6, Q133241).
+/// What a host answers to NetServerEnum2: the lists of the adapter that was called (MS-BRWS 3.3.5.6,
+/// Q133241).
 struct OwnLists<'a>(&'a Computer, &'a [Endpoint]);
 
 impl ListSource for OwnLists<'_> {

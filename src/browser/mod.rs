@@ -9,8 +9,9 @@
 //! | [`fetch`] | lists over SMB1, as client and as server |
 //!
 //! Names are NetBT's, which is asked for them by outputs. Promised: no bytes make it panic; what others can
-//! fill is bounded; a user's request is answered once; a host that is no browser wakes only to announce itself.
-//! Not done: other transports than TCP/IP, and a browser that fetches a foreign domain's list for its client.
+//! fill is bounded; a user's request is answered once; a host that is no browser wakes only to announce
+//! itself. Not done: other transports than TCP/IP, and a browser that fetches a foreign domain's list for its
+//! client.
 
 pub mod datagram;
 mod endpoint;

@@ -186,8 +186,8 @@ profile! {
     draft_after: SimDuration = mins(15);
     /// With fewer servers than these it names only itself to clients (MS-BRWS note 50).
     alone_below: u32 = if matches!(version, Xp | W2k3) { 11 } else { 0 };
-    /// BackupPeriodicity: between two fetches of a backup. What Windows has fetched lives three times as long,
-    /// at masters too (Q134985).
+    /// BackupPeriodicity: between two fetches of a backup. What Windows has fetched lives three times as
+    /// long, at masters too (Q134985).
     backup_periodicity: SimDuration = exchange;
     /// MasterPeriodicity: between two exchanges with the domain master, and two questions of that to WINS.
     master_periodicity: SimDuration = exchange;

@@ -1,7 +1,7 @@
 //! Simulated browsers beside real ones: what was measured on nmbd 4.17, and what Microsoft says of NT.
 //!
-//! Optimised builds take 100 seeds and keep `results/browsers/reality.md` true; others take a few, for the rows
-//! that do not hang on chance.
+//! Optimised builds take 100 seeds and keep `results/browsers/reality.md` true; others take a few, for the
+//! rows that do not hang on chance.
 
 mod laboratory;
 mod nmbd;
@@ -19,7 +19,8 @@ enum Real {
     Seconds([f64; 3], f64),
     /// A range of seconds or a count that the median must lie in.
     Between(f64, f64),
-    /// A worst case in seconds: never passed by more than a timer step, and reached within one announcement period.
+    /// A worst case in seconds: never passed by more than a timer step, and reached within one announcement
+    /// period.
     Worst(f64),
     /// It must be so in this many of 100 runs; the text says how often it really was.
     Share(u64, &'static str),

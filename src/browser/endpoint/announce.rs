@@ -195,7 +195,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Q136935: announces itself while the count of milliseconds has just run over, and waits for the next time.
+    /// Q136935: announces itself while the count of milliseconds has just run over, and waits for the next
+    /// time.
     pub fn storm(&mut self) {
         let uptime = self.clock.since(self.host.booted);
         let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);

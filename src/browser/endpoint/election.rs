@@ -1,7 +1,7 @@
 //! Elections, and the search for a master that comes before them (MS-BRWS 3.3.5.8, 3.3.6).
 //!
-//! Whoever hears a weaker frame stands, after a delay that is the shorter the better its role; whoever hears a
-//! stronger one is out. Four frames without an answer win.
+//! Whoever hears a weaker frame stands, after a delay that is the shorter the better its role; whoever hears
+//! a stronger one is out. Four frames without an answer win.
 
 use super::state::{BrowserTimer, Candidacy};
 use super::turn::BrowserTurn;
@@ -59,8 +59,8 @@ impl BrowserTurn<'_> {
         self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));
     }
 
-    /// Its uptime at the first frame of this election: all of a candidate's frames say the same (seen), and all
-    /// candidates compare the same moment.
+    /// Its uptime at the first frame of this election: all of a candidate's frames say the same (seen), and
+    /// all candidates compare the same moment.
     fn round_uptime(&mut self) -> u32 {
         let (uptime, over) = &mut self.own.election.round;
         if self.clock >= *over {
@@ -143,7 +143,8 @@ impl BrowserTurn<'_> {
         let uptime = self.round_uptime();
         match self.own.election.candidacy {
             _ if !self.beats(uptime, rival) => self.lose(),
-            // Its answer is on its way, or the frame is no rival's: impatient clients must not put it off for ever.
+            // Its answer is on its way, or the frame is no rival's: impatient clients must not put it off for
+            // ever.
             Candidacy::Running(sent) if sent == 0 || rival.version == 0 => {}
             _ => self.stand(),
         }

@@ -27,7 +27,8 @@ const FAILURES_TO_LOG: u8 = 4;
 const FAILURES_TO_STOP: u8 = 5;
 /// When one that always keeps a list tries again after that (Q135404: the events come about every two hours).
 const RECOVERY: SimDuration = SimDuration::from_hours(2);
-/// A local master lets the domain master fetch first, or it would get its own dead back. The length is chosen.
+/// A local master lets the domain master fetch first, or it would get its own dead back. The length is
+/// chosen.
 const HEAD_START: SimDuration = SimDuration::from_secs(2);
 /// nmbd calls a local master back when more than a minute has passed (measured: 70 to 90 s, with its loop).
 const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);

@@ -1,11 +1,12 @@
 //! How Samba's nmbd keeps time and elects, as measured on 4.17.
 //!
-//! It has no timers but one loop, which turns when a packet comes or after ten seconds, one while something is
-//! under way. Each turn goes by the whole second at which its wait *began*. So everything periodic comes late
-//! on a quiet subnet, and the uptime in an election frame is old when a rival compares it with its own of the
-//! moment: equals that started together all believe they win.
+//! It has no timers but one loop, which turns when a packet comes or after ten seconds, one while something
+//! is under way. Each turn goes by the whole second at which its wait *began*. So everything periodic comes
+//! late on a quiet subnet, and the uptime in an election frame is old when a rival compares it with its own
+//! of the moment: equals that started together all believe they win.
 //!
-//! Idle turns are not taken but reckoned, and until something is due packets that concern others do not count.
+//! Idle turns are not taken but reckoned, and until something is due packets that concern others do not
+//! count.
 
 use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
 use super::turn::BrowserTurn;
@@ -21,8 +22,8 @@ const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
 /// It stands no sooner after its start: it must have its 1E name.
 const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
-/// Between two writings of browse.dat, and how long an answered question keeps it busy. Neither is seen on the
-/// wire: they are inferred from when that file changes.
+/// Between two writings of browse.dat, and how long an answered question keeps it busy. Neither is seen on
+/// the wire: they are inferred from when that file changes.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
 const QUESTION_LASTS: SimDuration = SimDuration::from_secs(2);
 

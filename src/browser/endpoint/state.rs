@@ -100,7 +100,8 @@ pub struct NmbdLoop {
     pub busy_until: Option<SimTime>,
     /// What child processes have fetched, and it has yet to collect.
     pub fetched: Vec<(KnownFrom, Vec<FetchedList>)>,
-    /// browse.dat, which is what smbd hands out; whether the lists have changed since; its clock when it last looked.
+    /// browse.dat, which is what smbd hands out; whether the lists have changed since; its clock when it last
+    /// looked.
     pub file: [BrowseList; 2],
     pub is_file_old: bool,
     pub file_at: SimTime,

@@ -1,4 +1,5 @@
-//! The side of a session that fetches: session request, dialect, anonymous log-on, `IPC$`, a call for each list.
+//! The side of a session that fetches: session request, dialect, anonymous log-on, `IPC$`, a call for each
+//! list.
 
 use super::io::{FetchFailure, FetchOrder, FetchedList, SessionProfile};
 use crate::wire::session::SessionPacket;

@@ -40,7 +40,7 @@ fn periods(seed: u64, figures: &mut Figures) {
             (1, DomainAnnouncement, domain),
         ] {
             let note = if kind == LocalMasterAnnouncement {
-                " (the host's back-off goes on, as captures show)"
+                " (MS-BRWS begins a back-off of its own; in captures the host's goes on)"
             } else {
                 ""
             };
