@@ -39,7 +39,6 @@ pub static FAULTS: &[Word<Fault>] = &[
     link_down::LINK_DOWN,
     router_down::ROUTER_DOWN,
     partition::PARTITION,
-    block::BLOCK,
     loss::LOSS,
     delay::DELAY,
     duplicate::DUPLICATE,
@@ -48,6 +47,7 @@ pub static FAULTS: &[Word<Fault>] = &[
     slow_disk::SLOW_DISK,
     full_disk::FULL_DISK,
     service_crash::SERVICE_CRASH,
+    block::BLOCK,
 ];
 
 /// Why nothing comes of a fault of disks on which nobody writes.

@@ -295,7 +295,7 @@ fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let told = which.clone();
     let stretch = Stretch {
         judge: Box::new(move |view, within| {
-            let sent = view.seen::<MasterWitness>().map_or(0, |it| it.sent.count(&which, within));
+            let sent = view.seen::<MasterWitness>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
         }),

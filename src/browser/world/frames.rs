@@ -26,8 +26,8 @@ impl SentFrames {
         }
     }
 
-    /// From the first moment until just before the second.
-    pub(super) fn count(&self, which: &CountedFrames, (from, until): (SimTime, SimTime)) -> usize {
+    /// How many from the first moment until just before the second.
+    pub(super) fn within(&self, which: &CountedFrames, (from, until): (SimTime, SimTime)) -> usize {
         let moments = self.0.iter().find(|it| it.0 == *which).into_iter().flat_map(|it| &it.1);
         moments.filter(|&at| (from..until).contains(at)).count()
     }
