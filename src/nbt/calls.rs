@@ -1,6 +1,5 @@
 //! Calls of another service of the host ([`NameCall`]): its claims, and what it is told of them.
 
-use super::cache::CacheEntry;
 use super::client::NbtClient;
 use super::errands::{CallerClaim, StatusPurpose};
 use super::identity::StartupName;
@@ -44,9 +43,6 @@ impl NbtClient {
                 self.resolve(Query::new(QueryOwner::DomainList(request), name, now), now, out);
             }
             NameCall::DomainMasters { request } => self.ask_domain_masters(request, &[], now, out),
-            NameCall::Remember { name, address } => {
-                self.remember(CacheEntry::new(name, address), now)
-            }
             NameCall::Settings => {
                 self.errands.get_or_insert_default().wants_settings = true;
                 self.tell_settings(out);

@@ -58,13 +58,6 @@ pub enum NameCall {
         /// The caller's number.
         request: u32,
     },
-    /// Puts the sender of a datagram into the cache, so that it can be called back (Q117633). No reply.
-    Remember {
-        /// Its name.
-        name: NetbiosName,
-        /// Its address.
-        address: Ipv4Addr,
-    },
     /// Asks for [`NameReply::Settings`], now and whenever they are set anew.
     Settings,
 }

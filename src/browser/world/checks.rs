@@ -27,8 +27,9 @@ const OF_WINDOWS_BROWSERS: &[&str] = &[
     "search_tries",
     "search_wait",
 ];
-/// Of how Windows announces itself.
-const OF_WINDOWS_SERVERS: &[&str] = &["roll_call_delay"];
+/// Of how Windows announces itself, and browses.
+const OF_WINDOWS_SERVERS: &[&str] =
+    &["roll_call_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
 /// Of whoever can be elected.
 const OF_BROWSERS: &[&str] = &[
     "preferred_master",

@@ -50,7 +50,7 @@ struct LiveBrowser<'a> {
 /// Serves until SIGINT or SIGTERM.
 ///
 /// # Errors
-/// A name is none, the address is not this machine's, or a port cannot be had.
+/// A name is none or taken, the address is not this machine's, or a port cannot be had.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let (address, mistake) = (options.listen, |why| ServeError::Settings(vec![why]));
     let machine = |error| ServeError::Machine("the network cannot be used", error);
@@ -75,9 +75,14 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let streams = StreamTable::new(poll.registry().try_clone().map_err(machine)?, PORTS.0 + 1);
     let (effects, out) = (NameEffects::new(&ports[0]), Outbox::default());
     tracing::info!("{} of {} starts at {address} on {subnet}", options.name, options.workgroup);
-    LiveBrowser { address, names, effects, browser, out, ports, listener, streams }
-        .run(poll)
-        .map_err(machine)
+    let mut live = LiveBrowser { address, names, effects, browser, out, ports, listener, streams };
+    live.run(poll).map_err(machine)?;
+    match live.effects.name_is_taken {
+        true => {
+            Err(mistake(format!("another machine is called {}: give another --name", options.name)))
+        }
+        false => Ok(()),
+    }
 }
 
 fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
@@ -94,7 +99,7 @@ fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
 }
 
 impl LiveBrowser<'_> {
-    fn run(mut self, mut poll: Poll) -> io::Result<()> {
+    fn run(&mut self, mut poll: Poll) -> io::Result<()> {
         let (mut signals, mut clock) = (Signalled::new()?, RealClock::start());
         poll.registry().register(&mut signals.wakes, PORTS, Interest::READABLE)?;
         poll.registry().register(&mut self.listener, PORTS, Interest::READABLE)?;
@@ -109,7 +114,8 @@ impl LiveBrowser<'_> {
                 self.names.tell_netbt(NbtInput::ShutDown, now, &mut self.effects);
             }
             let has_more = self.turn(&events, now);
-            if self.effects.has_stopped {
+            // A farewell under a name that is taken would strike its holder from the list.
+            if self.effects.has_stopped || self.effects.name_is_taken {
                 tracing::info!("stopped");
                 return Ok(());
             }

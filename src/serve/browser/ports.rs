@@ -29,6 +29,7 @@ pub(super) struct NameEffects<'a> {
     scratch: Scratch,
     pub(super) replies: Vec<NameReply>,
     pub(super) has_stopped: bool,
+    pub(super) name_is_taken: bool,
 }
 
 impl SubnetPort {
@@ -72,7 +73,13 @@ impl SubnetPort {
 
 impl NameEffects<'_> {
     pub(super) fn new(port: &SubnetPort) -> NameEffects<'_> {
-        NameEffects { port, scratch: Scratch::default(), replies: Vec::new(), has_stopped: false }
+        NameEffects {
+            port,
+            scratch: Scratch::default(),
+            replies: Vec::new(),
+            has_stopped: false,
+            name_is_taken: false,
+        }
     }
 }
 
@@ -93,7 +100,7 @@ impl Effects for NameEffects<'_> {
             NbtOutput::NameState { name, state: NameState::Conflict, .. }
                 if name.suffix() == Suffix::SERVER =>
             {
-                tracing::error!("another machine is called {}: give another --name", name.text());
+                self.name_is_taken = true;
             }
             NbtOutput::Stopped => self.has_stopped = true,
             _ => {}
