@@ -40,6 +40,7 @@ pub struct BrowseEntry {
 }
 
 impl BrowseEntry {
+    #[inline]
     pub(super) fn new(said: ServerEntry<'_>, from: KnownFrom, expires: SimTime) -> BrowseEntry {
         BrowseEntry {
             name: name_of(said.name, Suffix::WORKSTATION),
@@ -52,6 +53,7 @@ impl BrowseEntry {
     }
 
     /// As it is handed out.
+    #[inline]
     pub fn said(&self) -> ServerEntry<'_> {
         ServerEntry {
             name: self.name.base(),

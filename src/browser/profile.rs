@@ -230,6 +230,10 @@ profile! {
     nmbd: bool = samba;
     /// nmbd handles each broadcast twice, unless `nmbd bind explicit broadcast = no` (measured).
     hears_twice: bool = samba;
+    /// An nmbd that was refused the 1D name wins elections without claiming it again. Measured in 2 of 241
+    /// starts, for the few minutes that they were watched: so it has to be asked for, and lasts until a
+    /// restart.
+    stuck_after_refusal: bool = false;
     /// Between two searches of nmbd for a living master (measured).
     master_check: SimDuration = mins(5);
 }

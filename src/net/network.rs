@@ -723,17 +723,6 @@ impl Network {
             && self.rules.parting(&RuledPacket::between(a, b), now).is_none()
     }
 
-    /// Whether it cannot fail to, nor be held up: they are on one subnet that loses nothing by itself, and no
-    /// rule is about their packets.
-    pub fn surely_connects(&self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
-        let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
-        let medium = &self.media[self.subnets[a.subnet.0 as usize].medium as usize];
-        a.subnet == b.subnet
-            && medium.config.loss.is_never()
-            && self.connects(from, to, now)
-            && self.rules.about(&RuledPacket::between(a, b), now).next().is_none()
-    }
-
     /// Adds a rule, which acts in its time by itself.
     pub fn add_rule(&mut self, rule: Rule) -> RuleId {
         self.rules.add(rule, self.streams)

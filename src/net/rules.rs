@@ -262,7 +262,7 @@ impl Rules {
     }
 
     /// The rules that would judge a packet now.
-    pub(super) fn about(&self, packet: &RuledPacket, now: SimTime) -> impl Iterator<Item = usize> {
+    fn about(&self, packet: &RuledPacket, now: SimTime) -> impl Iterator<Item = usize> {
         self.unfinished.iter().map(|&i| i as usize).filter(move |&i| {
             let rule = &self.entries[i].rule;
             (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)

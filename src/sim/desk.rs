@@ -239,12 +239,16 @@ impl Desk<'_> {
         !net.is_free(address) && net.interface_at(address).is_none()
     }
 
-    /// The adapter at which a broadcast was heard.
+    /// The adapter at which a broadcast was heard; a router may have brought it from another subnet.
     pub fn heard_at(&mut self, heard: &Heard<'_>) -> Option<Adapter> {
-        let sender = self.world.net.packet(heard.packet).from;
-        let on = self.world.net.interface(sender).0;
-        let here = self.adapters().find(|adapter| adapter.1 == on)?;
-        self.reaches(heard, here.0).then_some(here)
+        let mut place = 0;
+        loop {
+            let here = self.adapters().nth(place)?;
+            if self.reaches(heard, here.0) {
+                return Some(here);
+            }
+            place += 1;
+        }
     }
 
     /// Whether a broadcast reaches this interface of the host.

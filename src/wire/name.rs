@@ -128,6 +128,7 @@ impl NetbiosName {
     }
 
     /// The first 15 bytes without padding.
+    #[inline]
     pub fn base(&self) -> &[u8] {
         let end = self.0[..15].iter().rposition(|&b| b != b' ' && b != 0).map_or(0, |i| i + 1);
         &self.0[..end]

@@ -87,6 +87,8 @@ soon "level 32 is elected against nmbd's 20" "^$ours$" masters BENCH
 soon "Samba fetches our list" "Server.OURS.made here.*Server.PLAIN.Samba.*Workgroup.BENCH.OURS" \
     at desk smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
 soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse desk --workgroup BENCH
+soon "a second of that name ends" "another machine is called OURS.*status 2" \
+    at desk sh -c '"$0" serve browser --listen "$1" --name OURS; echo "status $?"' "$winstorm" $desk
 soon "level 16 stood" "sends election" cat "$work/weak.log"
 soon "and lost to nmbd's 20" "^$newer$" masters MODERN
 soon "a backup names a master that refuses SMB1" "NEWER gives no list: it refuses SMB1" cat "$work/weak.log"

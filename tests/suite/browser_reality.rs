@@ -116,11 +116,14 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
 fn simulated_browsers_keep_the_times_of_real_ones() {
     let page = format!(
         "# Simulated browsers beside real ones\n\n\
-         Written by `{REFRESH}=1 cargo test --release --test suite browser_reality::`, from whole simulated runs\n\
-         with {SEEDS} seeds each. Times are seconds; three are least, median and most. The model was made knowing these\n\
+         Written by `{REFRESH}=1 cargo test --release --test suite browser_reality::`, from \
+         whole simulated runs\n\
+         with {SEEDS} seeds each. Times are seconds; three are least, median and most. The \
+         model was made knowing these\n\
          figures: they show that its mechanisms add up to them, and are no test on unseen data.\n\n\
          ## Samba\n\n\
-         Real: nmbd 4.17.12 of Debian 12 in network namespaces, 241 starts in December 2026. C1 to C9 are the nine\n\
+         Real: nmbd 4.17.12 of Debian 12 in network namespaces, 241 starts in December 2026. C1 \
+         to C9 are the nine\n\
          questions that were put to it.\n\n{}\n\
          ## Windows\n\n\
          Real: the Resource Kits, MS-BRWS 3.3.6, Q188001 and Q134985; for XP, captures.\n\n{}",

@@ -211,6 +211,12 @@ fn two_masters_break_the_rule_only_once_they_have_met_and_stay() {
     assert!(
         broken.expectations[0].detail.contains("files and desk are both master of CORP on north")
     );
+    for harmless in
+        ["block = { to = 'files', ports = [42] }", "loss = { on = 'north', odds = '1%' }"]
+    {
+        let fault = format!("fault.beside={{ at = '1s', {harmless} }}");
+        assert!(!holds(&run("", &[sets[0], sets[1], sets[2], &fault]), RULE), "{harmless}");
+    }
     let staged = run("[[expect]]\nreach = \"two\"\nmaster_browsers = { count = 2 }", &sets);
     assert_eq!((staged.verdict(), figure(&staged, "browser.breaches")), (Verdict::Pass, 1.0));
 }
@@ -247,6 +253,9 @@ fn each_sentence_of_q140064_fails_without_its_behaviour() {
         assert!(holds(&shipped(&name, &[]).0, fails), "{name}");
         assert!(!holds(&shipped(&name, &[without]).0, fails), "{name} with {without}");
     }
+    let (forwarded, _) =
+        shipped("../datagrams/normal-group", &["router.gate.forward_broadcasts=true"]);
+    assert!(!holds(&forwarded, "members behind the router receive nothing"));
 }
 
 #[test]

@@ -4,7 +4,8 @@
 //! `// rule: id, id` or `// rule: prefix/*`; a scenario file does the same with `# rule: id`. A pattern is
 //! for tests that go through every rule of their prefix. What is found is written down in
 //! `docs/wins-rules.md`, refreshed by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
-//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and for browsers.
+//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`,
+//! and for browsers.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -168,7 +168,9 @@ impl BrowserTurn<'_> {
     pub fn win(&mut self) {
         self.own.election.won_last = true;
         self.observe(BrowserObservation::ElectionWon);
-        if !self.is_master() && self.own.election.claims.is_none() {
+        let is_stuck =
+            self.profile.nmbd && self.profile.stuck_after_refusal && self.own.election.refusals > 0;
+        if !self.is_master() && self.own.election.claims.is_none() && !is_stuck {
             self.claim(self.master_names()[0]);
         } else if self.is_master() && !self.profile.nmbd {
             self.announce_again();
@@ -192,8 +194,8 @@ impl BrowserTurn<'_> {
             return;
         }
         self.step_down();
+        self.own.election.refusals = self.own.election.refusals.saturating_add(1);
         if !self.profile.nmbd {
-            self.own.election.refusals = self.own.election.refusals.saturating_add(1);
             let request = self.begin(Errand::Refuser);
             self.call(NameCall::NodeStatus { request, name, address: by });
             self.set(BrowserTimer::Search, AFTER_REFUSAL);

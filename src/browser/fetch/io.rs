@@ -154,13 +154,12 @@ impl FetchedList {
     }
 
     /// Texts are kept up to 255 bytes.
+    #[inline]
     pub(super) fn push(&mut self, entry: ServerEntry<'_>) {
         let at = self.texts.len() as u32;
-        let lens = [entry.name, entry.comment].map(|text| {
-            let len = u8::try_from(text.len()).unwrap_or(u8::MAX);
-            self.texts.extend_from_slice(&text[..len.into()]);
-            len
-        });
+        let lens = [entry.name.len().min(255) as u8, entry.comment.len().min(255) as u8];
+        self.texts.extend_from_slice(&entry.name[..lens[0].into()]);
+        self.texts.extend_from_slice(&entry.comment[..lens[1].into()]);
         self.entries.push((at, lens, entry.os_version, entry.server_type));
     }
 }

@@ -69,8 +69,9 @@ impl ListSessions {
     /// Fetches lists, in an idle session with that server if there is one.
     pub fn fetch(&mut self, order: FetchOrder, now: SimTime, out: &mut SessionOutbox) {
         let fits = |session: &ListSession| {
-            matches!(&session.side, SessionSide::Client(client)
-                if client.is_idle && (client.order.adapter, client.order.address) == (order.adapter, order.address))
+            let SessionSide::Client(client) = &session.side else { return false };
+            client.is_idle
+                && (client.order.adapter, client.order.address) == (order.adapter, order.address)
         };
         let idle = self
             .open

@@ -3,21 +3,34 @@
 use super::bench::*;
 use proptest::prelude::*;
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
-    // browser rule: election/order, election/95-beats-wfw, election/no-master
-    #[test]
-    fn the_best_system_wins_and_of_equals_the_first(hosts in prop::collection::vec((0..6usize, 0..2u64), 1..9), seed: u64) {
-        // Each kind, and its rank.
-        let kinds = [(Wfw, Workstation, 0), (W95, Workstation, 1), (Nt351, Workstation, 2), (Xp, Workstation, 2), (Nt40, Server, 3), (W2k3, Server, 3)];
-        let mut bench = Bench::default();
-        bench.seed = seed;
-        for &(kind, gap) in &hosts {
-            bench.add(kinds[kind].0, kinds[kind].1, |profile| profile.search_wait = SimDuration::from_secs(5)).wait(gap);
-        }
-        let best = (0..hosts.len()).rev().max_by_key(|&n| kinds[hosts[n].0].2);
-        prop_assert_eq!(bench.wait(60).with_role(Master), Vec::from_iter(best));
+// browser rule: election/order, election/95-beats-wfw, election/no-master
+#[test]
+fn the_best_system_wins_and_of_equals_the_first() {
+    let kinds_and_gaps = prop::collection::vec((0..6usize, 0..2u64), 1..9);
+    proptest!(|(hosts in kinds_and_gaps, seed: u64)| check_winner(hosts, seed));
+}
+
+fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
+    // Each kind, and its rank.
+    let kinds = [
+        (Wfw, Workstation, 0),
+        (W95, Workstation, 1),
+        (Nt351, Workstation, 2),
+        (Xp, Workstation, 2),
+        (Nt40, Server, 3),
+        (W2k3, Server, 3),
+    ];
+    let mut bench = Bench::default();
+    bench.seed = seed;
+    for &(kind, gap) in &hosts {
+        bench
+            .add(kinds[kind].0, kinds[kind].1, |profile| {
+                profile.search_wait = SimDuration::from_secs(5)
+            })
+            .wait(gap);
     }
+    let best = (0..hosts.len()).rev().max_by_key(|&n| kinds[hosts[n].0].2);
+    assert_eq!(bench.wait(60).with_role(Master), Vec::from_iter(best));
 }
 
 // browser rule: election/criteria

@@ -9,30 +9,52 @@ use crate::wire::name_calls::FoundDomainMaster;
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
-proptest! {
-    // browser rule: list/local-first
-    #[test]
-    fn a_list_is_a_map_and_tells_every_change(steps in prop::collection::vec((0..3usize, prop::collection::vec(b'A'..b'K', 1..6)), 0..20)) {
-        let (mut list, mut model, mut told) = (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
-        for (from, names) in steps {
-            let from = [KnownFrom::Subnet, KnownFrom::Above, KnownFrom::Wins][from];
-            let entry = |&name: &u8| BrowseEntry::new(ServerEntry { name: &[name], os_version: [0; 2], server_type: ServerType::NT, comment: b"" }, from, SimTime::MAX);
-            let changes = if from == KnownFrom::Subnet {
-                model.insert(names[0], from);
-                list.put(entry(&names[0]), 99)
-            } else {
-                model.retain(|name, own| *own == KnownFrom::Subnet || *own != from && !names.contains(name));
-                names.iter().for_each(|&name| _ = model.entry(name).or_insert(from));
-                list.merge(names.iter().map(entry).collect(), Some(from), 99)
-            };
-            for (name, is_new) in changes {
-                let is_news = if is_new { told.insert(name.base()[0]) } else { told.remove(&name.base()[0]) };
-                prop_assert!(is_news);
-            }
-            prop_assert!(list.entries().iter().map(|entry| (entry.name.base()[0], entry.from)).eq(model.clone()));
-            prop_assert!(told.iter().eq(model.keys()));
-            prop_assert_eq!(list.local() as usize, model.values().filter(|&&from| from == KnownFrom::Subnet).count());
+// browser rule: list/local-first
+#[test]
+fn a_list_is_a_map_and_tells_every_change() {
+    let step = (0..3usize, prop::collection::vec(b'A'..b'K', 1..6));
+    proptest!(|(steps in prop::collection::vec(step, 0..20))| check_list(steps));
+}
+
+fn check_list(steps: Vec<(usize, Vec<u8>)>) {
+    let (mut list, mut model, mut told) = (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
+    for (from, names) in steps {
+        let from = [KnownFrom::Subnet, KnownFrom::Above, KnownFrom::Wins][from];
+        let entry = |&name: &u8| {
+            BrowseEntry::new(
+                ServerEntry {
+                    name: &[name],
+                    os_version: [0; 2],
+                    server_type: ServerType::NT,
+                    comment: b"",
+                },
+                from,
+                SimTime::MAX,
+            )
+        };
+        let changes = if from == KnownFrom::Subnet {
+            model.insert(names[0], from);
+            list.put(entry(&names[0]), 99)
+        } else {
+            model.retain(|name, own| {
+                *own == KnownFrom::Subnet || *own != from && !names.contains(name)
+            });
+            names.iter().for_each(|&name| _ = model.entry(name).or_insert(from));
+            list.merge(names.iter().map(entry).collect(), Some(from), 99)
+        };
+        for (name, is_new) in changes {
+            let is_news =
+                if is_new { told.insert(name.base()[0]) } else { told.remove(&name.base()[0]) };
+            assert!(is_news);
         }
+        assert!(
+            list.entries().iter().map(|entry| (entry.name.base()[0], entry.from)).eq(model.clone())
+        );
+        assert!(told.iter().eq(model.keys()));
+        assert_eq!(
+            list.local() as usize,
+            model.values().filter(|&&from| from == KnownFrom::Subnet).count()
+        );
     }
 }
 

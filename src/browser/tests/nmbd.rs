@@ -86,3 +86,34 @@ fn what_was_fetched_stays_nine_days() {
     assert_eq!([0, 1].map(|n| bench.list(n, ListKind::Servers)), ["H0 H1", "A H0 H1"]);
     assert_eq!(bench.wait(100).list(1, ListKind::Servers), "H0 H1");
 }
+
+// browser rule: samba/stuck
+#[test]
+fn one_that_was_refused_may_never_claim_again() {
+    for is_stuck in [false, true] {
+        let mut bench = Bench::of(&[(Samba, Server)]);
+        bench.deaf = Some(0);
+        bench
+            .add(Samba, PrimaryController, |profile| profile.stuck_after_refusal = is_stuck)
+            .wait(60);
+        assert_eq!(bench.kill(0).wait(700).with_role(Master).is_empty(), is_stuck);
+    }
+}
+
+#[test]
+fn its_server_types_are_the_measured_ones() {
+    for (role, real) in
+        [(Server, [0x0081_9A03, 0x0084_9A03]), (PrimaryController, [0x0089_9A03, 0x008C_9A03])]
+    {
+        let bench = Bench::of(&[(Samba, role)]);
+        let types =
+            [FrameKind::HostAnnouncement, FrameKind::LocalMasterAnnouncement].map(
+                |kind| match bench.frames(0, kind)[0] {
+                    BrowseFrame::HostAnnouncement(said)
+                    | BrowseFrame::LocalMasterAnnouncement(said) => said.server_type.0,
+                    _ => 0,
+                },
+            );
+        assert_eq!(types, real);
+    }
+}

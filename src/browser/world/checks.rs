@@ -8,7 +8,7 @@ use crate::scenario::{Boot, Build, HostRef};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Keys that only nmbd follows.
-const OF_NMBD: &[&str] = &["announces_after_losing", "master_check"];
+const OF_NMBD: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
 /// Of Windows' elections and backups.
 const OF_WINDOWS_BROWSERS: &[&str] = &[
     "first_domain_periods",

@@ -1,10 +1,11 @@
 //! One master browser a subnet: the rule that every run with browsers is judged by.
 //!
 //! Two masters are no mistake while neither can know of the other: during a partition, and after it until
-//! the next announcement. They have *met* when one announces itself as master and nothing can keep their
-//! frames from each other. If both still are master when the subnet has then been without an election frame
-//! for a minute, the rule is broken (MS-BRWS 3.3.5.2, Q143153). Having no master breaks no rule, since real
-//! browsers do that for minutes: it is measured.
+//! the next announcement. They have *met* when such an announcement has reached one that must then step down,
+//! which all but a domain master must; two domain masters, when each has had an election frame of the other.
+//! If both still are master when the subnet has then been without an election frame for a minute, the rule is
+//! broken (MS-BRWS 3.3.5.2, Q143153). Having no master breaks no rule, since real browsers do that for
+//! minutes: it is measured.
 
 use super::frames::SentFrames;
 use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, TwoMastersStay};
@@ -12,8 +13,9 @@ use super::plan::Whereabouts;
 use super::telling::{electorate_in_words, outcome_in_words, role_in_words};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::{ExpectationResult, Expected, Verdict};
+use crate::net::InterfaceId;
 use crate::scenario::{Audience, ExpectKind, HostRef, Plan, Witness};
-use crate::sim::{Happening, Life, What, World};
+use crate::sim::{Happening, What, World};
 use crate::wire::browse::FrameKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,6 +44,8 @@ pub(super) struct MasterWitness {
     masters: BTreeMap<BrowserId, BrowserPost>,
     /// Masters that have met, and when one of them must be gone.
     met: BTreeMap<[BrowserId; 2], SimTime>,
+    /// Domain masters of which the first has had an election frame of the second.
+    canvassed: BTreeSet<[BrowserId; 2]>,
     /// Those who stayed: they count once.
     stayed: BTreeSet<[BrowserId; 2]>,
     /// The first breach that the scenario does not expect.
@@ -84,7 +88,10 @@ impl Witness for MasterWitness {
             AtBrowser::Post(Some(post)) => Some(format!("{host} is {}", role_in_words(post))),
             AtBrowser::Post(None) => Some(format!("{host} is gone")),
             AtBrowser::Listed(..) => Some(format!("the list of {host} changes")),
-            AtBrowser::Election(..) | AtBrowser::Sent(..) | AtBrowser::Fetched(..) => None,
+            AtBrowser::Election(..)
+            | AtBrowser::Heard(..)
+            | AtBrowser::Sent(..)
+            | AtBrowser::Fetched(..) => None,
         }
     }
 }
@@ -98,23 +105,15 @@ impl MasterWitness {
             AtBrowser::Post(_) => {
                 self.masters.remove(&id);
                 self.met.retain(|pair, _| !pair.contains(&id));
+                self.canvassed.retain(|pair| !pair.contains(&id));
                 self.stayed.retain(|pair| !pair.contains(&id));
             }
-            AtBrowser::Sent(FrameKind::LocalMasterAnnouncement, _) => {
-                for &other in self.masters.keys().filter(|other| other.0 != id.0) {
-                    let pair = [id.min(other), id.max(other)];
-                    if self.are_rivals(pair, at, world) && !self.stayed.contains(&pair) {
-                        self.met.entry(pair).or_insert(at + SETTLED_AFTER);
-                    }
-                }
-            }
+            &AtBrowser::Heard(kind, from) => self.heard(at, id, kind, world.net.interface_at(from)),
             AtBrowser::Sent(FrameKind::RequestElection, _) => {
                 let on = world.adapters(id.0).nth(id.1.into()).map(|adapter| adapter.1);
-                for (pair, until) in std::mem::take(&mut self.met) {
-                    if Some(self.masters[&pair[0]].electorate.subnet) != on {
-                        self.met.insert(pair, until);
-                    } else if self.are_rivals(pair, at, world) {
-                        self.met.insert(pair, at + SETTLED_AFTER);
+                for (pair, until) in &mut self.met {
+                    if Some(self.masters[&pair[0]].electorate.subnet) == on {
+                        *until = at + SETTLED_AFTER;
                     }
                 }
             }
@@ -122,13 +121,27 @@ impl MasterWitness {
         }
     }
 
-    /// Whether two browsers are masters of the same, and each is sure to get what the other sends now.
-    fn are_rivals(&self, pair: [BrowserId; 2], at: SimTime, world: &World) -> bool {
-        let [Some(one), Some(other)] = pair.map(|id| self.masters.get(&id)) else { return false };
-        one.electorate == other.electorate
-            && pair.iter().all(|id| world.host(id.0).life() == Life::On)
-            && world.net.surely_connects(one.interface, other.interface, at)
-            && world.net.surely_connects(other.interface, one.interface, at)
+    /// A frame has reached a master.
+    fn heard(&mut self, at: SimTime, id: BrowserId, kind: FrameKind, from: Option<InterfaceId>) {
+        let Some(own) = self.masters.get(&id) else { return };
+        let is_rival =
+            |post: &BrowserPost| Some(post.interface) == from && post.electorate == own.electorate;
+        let Some((&other, rival)) = self.masters.iter().find(|(_, post)| is_rival(post)) else {
+            return;
+        };
+        let have_met = match kind {
+            FrameKind::RequestElection if own.is_domain_master && rival.is_domain_master => {
+                self.canvassed.insert([id, other]);
+                self.canvassed.contains(&[other, id])
+            }
+            _ => kind == FrameKind::LocalMasterAnnouncement && !own.is_domain_master,
+        };
+        let pair = [id.min(other), id.max(other)];
+        let [name, other_name] = pair.map(|id| self.plan.listed_as(HostRef(id.0.0)));
+        // Frames that bear its own name are an echo to a browser.
+        if have_met && name != other_name && !self.stayed.contains(&pair) {
+            self.met.entry(pair).or_insert(at + SETTLED_AFTER);
+        }
     }
 
     fn judge(&mut self, now: SimTime, out: &mut dyn Audience) {

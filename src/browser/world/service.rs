@@ -19,7 +19,7 @@ use crate::sim::cpu::CpuWork;
 use crate::sim::{
     Adapter, Death, Desk, Ear, Heard, HostNotice, Life, LogEntry, Service, What, World,
 };
-use crate::wire::browse::name_of;
+use crate::wire::browse::{FrameKind, name_of, peek_frame};
 use crate::wire::datagram::PORT;
 use crate::wire::{NetbiosName, Suffix};
 use std::net::SocketAddrV4;
@@ -221,6 +221,16 @@ impl BrowserService {
         }
     }
 
+    /// The rule of one master goes by what arrives, whatever the machine makes of it.
+    fn tell_rival(&self, adapter: u8, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+        if self.adapters[usize::from(adapter)].post.as_ref().is_some_and(BrowserPost::is_master)
+            && let Some(kind) = peek_frame(heard.bytes).map(|(_, frame)| frame.kind())
+            && matches!(kind, FrameKind::LocalMasterAnnouncement | FrameKind::RequestElection)
+        {
+            desk.tell_news(BrowserNews(adapter, AtBrowser::Heard(kind, *heard.from.ip())));
+        }
+    }
+
     /// The host hears all that the machine listens for, or none of it.
     fn open_ears(&self, open: bool, desk: &mut Desk<'_>) {
         let Some(machine) = &self.machine else { return };
@@ -247,6 +257,7 @@ impl Service for BrowserService {
             let arrives =
                 if broadcast { desk.reaches(heard, interface) } else { address == *heard.to.ip() };
             if arrives {
+                self.tell_rival(adapter, heard, desk);
                 self.tell(BrowserInput::Datagram { adapter, broadcast, bytes }, desk);
             }
         }

@@ -85,6 +85,7 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         repeats_token: Switch, "Whether it asks again with the same token.";
         asks_own_domain_master: Switch, "Whether it asks its own domain's 1B name beside the 1D name.";
         hears_twice: Switch, "Whether nmbd handles each broadcast twice (`nmbd bind explicit broadcast`).";
+        stuck_after_refusal: Switch, "Whether an nmbd that was refused the 1D name never claims it again.";
         master_check: Interval, "Between two searches of nmbd for a living master.";
     }
     within {

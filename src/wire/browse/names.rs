@@ -13,9 +13,12 @@ pub struct PaddedName(pub [u8; 16]);
 pub struct BackupNames<'a>(pub(super) &'a [u8]);
 
 /// The NetBIOS name of a name in a frame: its first 15 bytes, with ASCII letters in upper case.
+#[inline]
 pub fn name_of(text: &[u8], suffix: Suffix) -> NetbiosName {
     let mut bytes = [b' '; 16];
-    bytes.iter_mut().zip(text).for_each(|(to, from)| *to = from.to_ascii_uppercase());
+    let len = text.len().min(15);
+    bytes[..len].copy_from_slice(&text[..len]);
+    bytes.make_ascii_uppercase();
     NetbiosName::from_bytes(bytes).with_suffix(suffix)
 }
 

@@ -94,7 +94,8 @@ impl<'a> ServerEnum<'a> {
         &self,
         mut entries: impl Iterator<Item = ServerEntry<'e>>,
     ) -> ([u8; 8], Vec<u8>) {
-        let (mut fitting, mut len, mut left) = (Vec::new(), 0, 0);
+        let most = entries.size_hint().0.min(usize::from(self.buffer) / ENTRY_LEN);
+        let (mut fitting, mut len, mut left) = (Vec::with_capacity(most), 0, 0);
         while let Some(entry) = entries.next() {
             len += if self.has_details { ENTRY_LEN + entry.comment.len() + 1 } else { NAME_LEN };
             if len > self.buffer.into() {
