@@ -92,6 +92,8 @@ pub enum BrowserObservation {
     Listed(ListKind, Vec<(NetbiosName, bool)>),
     /// It has fetched the lists of this browser, or has failed to.
     Fetched(NetbiosName, Result<(), FetchFailure>),
+    /// As a master it has looked for the domain master in vain; in a workgroup there is none.
+    NoDomainMaster,
     /// It has sent a frame in a datagram of so many bytes.
     Sent(FrameKind, usize),
     /// An entry in the event log, and the computer that it names.

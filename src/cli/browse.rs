@@ -6,7 +6,9 @@ use crate::base::SimDuration;
 use crate::measure::figures::so_many;
 use crate::net::Prefix;
 use crate::scenario::parse_interval;
-use crate::serve::survey::{SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey};
+use crate::serve::survey::{
+    Survey, SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey,
+};
 use crate::wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
 use clap::Args;
 use serde_json::json;
@@ -47,20 +49,24 @@ pub(super) struct BrowseArguments {
 pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
     let order = order(arguments).map_err(|error| mistake!("{error}"))?;
-    let (subnets, workgroups) = survey(&order).map_err(unanswered)?;
+    let Survey { subnets, workgroups, problems } = survey(&order).map_err(unanswered)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
     let mut silent = Vec::from_iter(order.workgroups.iter().map(NetbiosName::text));
     silent.retain(|name| workgroups.iter().all(|found| found.name != *name));
     let mut lines = vec![format!("asked {}", subnets.join(", "))];
     lines.extend(workgroups.iter().flat_map(lines_of));
     lines.extend(silent.iter().map(|name| format!("\n{name}: no member answered")));
+    lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
         lines.push("nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or --timeout".into());
     }
-    let object =
-        json!({ "subnets": subnets, "workgroups": workgroups, "silent_workgroups": silent });
+    let object = json!({
+        "subnets": subnets, "workgroups": workgroups, "silent_workgroups": silent, "problems": problems
+    });
     arguments.format.print(&(lines.join("\n") + "\n"), &object)?;
-    let is_sound = silent.is_empty() && workgroups.iter().all(|found| found.problems.is_empty());
+    let is_sound = silent.is_empty()
+        && problems.is_empty()
+        && workgroups.iter().all(|found| found.problems.is_empty());
     Ok(if is_sound && !workgroups.is_empty() { Exit::Success } else { Exit::Failed })
 }
 

@@ -101,6 +101,9 @@ const WHICH: [&str; 2] = ["node", YES_OR_NO];
 /// its own, with a bar while it is so.
 pub const YES_OR_NO: &str = "yes or no";
 
+/// How the name of such a line ends that says when none of the others is so. Its bars are grey.
+pub const NOBODY: &str = "nobody";
+
 /// Whether figures in this unit can be added up and averaged, so that the middle of several runs says
 /// something.
 pub fn is_quantity(unit: &str) -> bool {

@@ -240,9 +240,14 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
                 _ => bars.push((left, right)),
             }
         }
+        let colour = if line.name.ends_with(crate::measure::catalogue::NOBODY) {
+            AXIS
+        } else {
+            PALETTE[lane % PALETTE.len()]
+        };
         for (left, right) in bars {
             let (from, to) = ((left, y - half), (right, y + half));
-            out.push(Shape::Rect { from, to, colour: PALETTE[lane % PALETTE.len()], alpha: 0.9 });
+            out.push(Shape::Rect { from, to, colour, alpha: 0.9 });
         }
     }
 }

@@ -71,6 +71,8 @@ smb1="server min protocol = NT1"
 chmod 755 "$work"
 
 soon "browse says that nobody is there" "nobody answered.*status 1" browse desk
+soon "and names what is silent" "nobody answered on 10.9.0.0/28.*WINS server 10.9.0.9 did not.*status 1" \
+    browse desk --subnet 10.9.0.0/28 --wins 10.9.0.9
 start_samba plain "$smb1"
 start_samba newer "workgroup = MODERN"
 start_samba alone "workgroup = LONELY" "local master = no"

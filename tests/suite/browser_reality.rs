@@ -89,7 +89,11 @@ fn judge(real: Real, values: &mut [f64]) -> (String, bool) {
         Real::Share(least, real) => {
             let so = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
             return (
-                format!("{real} | {so} % | {least} % or more"),
+                if least == 0 {
+                    format!("{real} | {so} % | only shown")
+                } else {
+                    format!("{real} | {so} % | {least} % or more")
+                },
                 so >= least || !IS_FULL && least < 100,
             );
         }

@@ -188,6 +188,10 @@ fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
     near(&dead, "browser.list_completeness", 100.0);
     // Without WINS the south never finds the PDC, and has one server of three.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
+    assert_eq!(
+        apart.notable.iter().filter(|it| it.what.contains("finds no domain master")).count(),
+        1
+    );
     near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
     near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);
 }

@@ -53,6 +53,8 @@ impl BrowserTurn<'_> {
             self.call(NameCall::DomainMasters { request });
         } else if self.profile.knows_domain_master && (self.host.has_wins || !self.profile.nmbd) {
             self.resolve(self.group(Suffix::DOMAIN_MASTER), Errand::DomainMaster);
+        } else {
+            self.observe(BrowserObservation::NoDomainMaster);
         }
     }
 
@@ -94,6 +96,8 @@ impl BrowserTurn<'_> {
             && self.profile.asks_controllers
         {
             self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), Errand::DomainMaster);
+        } else if addresses.is_empty() {
+            self.observe(BrowserObservation::NoDomainMaster);
         }
         for &address in addresses.iter().filter(|address| !address.is_broadcast()) {
             let request = self.begin(Errand::DomainMaster);

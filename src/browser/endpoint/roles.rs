@@ -2,7 +2,7 @@
 
 use super::state::{BrowserTimer, Candidacy, Errand, FetchFor, NmbdLoop};
 use super::turn::BrowserTurn;
-use crate::base::SimDuration;
+use crate::base::{Odds, SimDuration};
 use crate::browser::datagram::{DatagramRoute, MailslotMessage};
 use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
 use crate::browser::list::KnownFrom;
@@ -20,6 +20,9 @@ const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
 const REFUSALS_LOGGED: u8 = 5;
 /// An nmbd that knows fewer servers calls the roll when it has won.
 const NMBD_CALLS_ROLL_BELOW: usize = 10;
+/// Two nmbd that meet as masters in the middle of an election mostly both give it up. In 3 of 26 measured
+/// pairs one went on; what decides that is not known.
+const NMBD_ELECTS_ON: Odds = Odds { numerator: 3, denominator: 52 };
 /// The name at which one nmbd reaches another.
 const ANY_SAMBA: NetbiosName = NetbiosName::from_bytes(*b"__SAMBA__       ");
 
@@ -272,8 +275,9 @@ impl BrowserTurn<'_> {
             self.step_down();
         }
         if self.profile.nmbd && self.own.election.candidacy != Candidacy::Idle {
-            // Two that meet in the middle of an election both give it up (measured: 23 of 26 pairs).
-            self.own.election.candidacy = Candidacy::Idle;
+            if !self.draw(|chance| chance.chance(NMBD_ELECTS_ON)) {
+                self.own.election.candidacy = Candidacy::Idle;
+            }
         } else if !yields {
             self.call_election(ElectionCause::TwoMasters);
         }

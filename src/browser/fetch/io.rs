@@ -87,7 +87,7 @@ pub enum FetchFailure {
     #[error("its name was not found")]
     NameNotFound,
     /// No stream, or no NetBIOS session.
-    #[error("it takes no session on port 139")]
+    #[error("it takes no session on port 139 (off, a firewall, or no smbd)")]
     Unreachable,
     /// See [`SessionProfile::timeout`].
     #[error("it does not answer")]

@@ -51,6 +51,8 @@ pub(super) enum AtBrowser {
     Election(NetbiosName, ElectionCause),
     /// It has sent a frame in a datagram of so many bytes.
     Sent(FrameKind, usize),
+    /// It is master, and finds no domain master.
+    NoDomainMaster,
     /// It is master, and is handed an election frame or a master's announcement from this address.
     Heard(FrameKind, std::net::Ipv4Addr),
     /// It has fetched the lists of this browser, or has failed to.

@@ -90,6 +90,7 @@ impl Witness for MasterWitness {
             AtBrowser::Listed(..) => Some(format!("the list of {host} changes")),
             AtBrowser::Election(..)
             | AtBrowser::Heard(..)
+            | AtBrowser::NoDomainMaster
             | AtBrowser::Sent(..)
             | AtBrowser::Fetched(..) => None,
         }

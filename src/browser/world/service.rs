@@ -180,6 +180,7 @@ impl BrowserService {
                 return desk.tell(What::Logged(LogEntry { name, ..log_entry(event) }));
             }
             BrowserObservation::ElectionWon => return,
+            BrowserObservation::NoDomainMaster => AtBrowser::NoDomainMaster,
             BrowserObservation::Election(cause) => {
                 AtBrowser::Election(self.plan.config.domain, cause)
             }

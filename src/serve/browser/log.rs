@@ -12,6 +12,7 @@ pub(super) fn observed(observation: &BrowserObservation) {
         BrowserObservation::ForeignElection(group) => {
             info!("forces an election in {}", group.text())
         }
+        BrowserObservation::NoDomainMaster => debug!("finds no domain master browser"),
         BrowserObservation::ElectionWon => info!("has won the election"),
         BrowserObservation::Fetched(from, Ok(())) => {
             info!("has fetched the lists of {}", from.text())

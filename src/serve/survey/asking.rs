@@ -40,6 +40,7 @@ pub(super) struct Canvass<'a> {
     broadcasts: Vec<Ipv4Addr>,
     socket: UdpSocket,
     id: u16,
+    has_heard_wins: bool,
     /// What is asked of whom, and how many more times.
     questions: BTreeMap<(CanvassQuestion, Ipv4Addr), u8>,
     hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
@@ -63,11 +64,20 @@ impl<'a> Canvass<'a> {
         let questions =
             swept.iter().flat_map(each).map(|ip| ((CanvassQuestion::Status, ip), TRIES)).collect();
         let (id, (hosts, backups)) = (time_of_day().0 as u16, Default::default());
-        Ok(Canvass { order, broadcasts, socket, id, questions, hosts, backups })
+        Ok(Canvass {
+            order,
+            broadcasts,
+            socket,
+            id,
+            has_heard_wins: false,
+            questions,
+            hosts,
+            backups,
+        })
     }
 
-    /// All that answer, in the order of their addresses.
-    pub(super) fn hosts(mut self) -> io::Result<Vec<SurveyedHost>> {
+    /// All that answer, in the order of their addresses, and whether the WINS server has.
+    pub(super) fn hosts(mut self) -> io::Result<(Vec<SurveyedHost>, bool)> {
         // Samba answers for `*`; Windows is found by its master, or by a workgroup that is known.
         self.ask_subnets(NetbiosName::ANY);
         self.ask_subnets(NetbiosName::MSBROWSE);
@@ -85,7 +95,7 @@ impl<'a> Canvass<'a> {
         for host in self.hosts.values_mut() {
             host.is_backup = self.backups.values().any(|names| names.contains(&host.name));
         }
-        Ok(self.hosts.into_values().collect())
+        Ok((self.hosts.into_values().collect(), self.has_heard_wins))
     }
 
     fn raise(&mut self, inquiry: CanvassQuestion, to: Ipv4Addr) {
@@ -184,6 +194,7 @@ impl<'a> Canvass<'a> {
         let packet = NamePacket::decode(bytes).ok()?;
         let is_of_wins =
             Some(from) == self.order.wins && packet.name()?.0.suffix() == Suffix::DOMAIN_MASTER;
+        self.has_heard_wins |= is_of_wins;
         let record =
             packet.answer.filter(|_| packet.id == self.id && packet.flags.rcode() == Rcode::Ok)?;
         match record.rr_type {

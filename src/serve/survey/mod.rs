@@ -38,11 +38,22 @@ pub struct SurveyOrder {
     pub timeout: SimDuration,
 }
 
-/// The subnets that were asked, and the workgroups found there in the order of their names.
+/// What came of it.
+#[derive(Clone, Debug)]
+pub struct Survey {
+    /// The subnets that were asked.
+    pub subnets: Vec<Prefix>,
+    /// The workgroups found there, in the order of their names.
+    pub workgroups: Vec<Workgroup>,
+    /// Subnets and the WINS server that were named and stayed silent, a sentence each.
+    pub problems: Vec<String>,
+}
+
+/// Asks.
 ///
 /// # Errors
 /// A subnet cannot be asked, or the system gives no socket.
-pub fn survey(order: &SurveyOrder) -> Result<(Vec<Prefix>, Vec<Workgroup>), AskError> {
+pub fn survey(order: &SurveyOrder) -> Result<Survey, AskError> {
     let failed =
         |error: io::Error| AskError::Failed(format!("the network cannot be asked: {error}"));
     let own = Vec::from_iter(own_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
@@ -65,12 +76,17 @@ pub fn survey(order: &SurveyOrder) -> Result<(Vec<Prefix>, Vec<Workgroup>), AskE
     let near =
         subnets.iter().filter(|subnet| own.contains(subnet)).map(|subnet| subnet.broadcast());
     let canvass = Canvass::new(order, near.collect(), &small).map_err(failed)?;
-    let mut hosts = canvass.hosts().map_err(failed)?;
+    let (mut hosts, has_heard_wins) = canvass.hosts().map_err(failed)?;
+    let silent = order.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
+    let silent = silent.map(|on| format!("nobody answered on {on}: check routes and UDP port 137"));
+    let wins = order.wins.filter(|_| !has_heard_wins);
+    let problems =
+        silent.chain(wins.map(|at| format!("WINS server {at} did not answer"))).collect();
     hosts.retain(|host| order.workgroups.is_empty() || order.workgroups.contains(&host.workgroup));
     fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
     // A master's list names backups that its answer has left out, or that answer went to port 138.
     findings::mark_backups(&mut hosts);
     fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
     let workgroups = findings::workgroups(&hosts, &subnets);
-    Ok((subnets, workgroups))
+    Ok(Survey { subnets, workgroups, problems })
 }

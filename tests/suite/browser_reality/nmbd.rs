@@ -110,13 +110,27 @@ fn equals(seed: u64, figures: &mut Figures) {
         Between(5.0, 5.0),
         run.times(0, RequestElection, 0.0).len() as f64,
     );
-    let [first, second] = ["first", "second"].map(|host| t + setting.some(host, 1.0));
-    let run = setting.host(1, "samba", first, "").host(2, "samba", second, "").run(280.0);
-    let has_none = !is_master(&run, 1) && !is_master(&run, 2);
+    // nmbd counts whole seconds, so it matters whether one ends between the two starts.
+    let together = |from: f64, seconds| {
+        let [first, second] = ["first", "second"].map(|host| from + setting.some(host, 1.0));
+        setting.clone().host(1, "samba", first, "").host(2, "samba", second, "").run(seconds)
+    };
+    let has_none = |run: &Recording| f64::from(!is_master(run, 1) && !is_master(run, 2));
+    let run = together(1.0, 280.0);
     figures.note(
-        "C3 equals within a second: no master after 280 s",
+        "C3 equals in one second of the clock: no master after 280 s",
         Share(80, "14 of 14; 23 of 26"),
-        has_none.into(),
+        has_none(&run),
+    );
+    figures.note(
+        "C3 the same in any span of a second",
+        Share(0, "not told apart"),
+        has_none(&together(t, 280.0)),
+    );
+    figures.note(
+        "C7 such a tie is over after three elections",
+        Share(1, "1 of 1"),
+        1.0 - has_none(&together(1.0, 700.0)),
     );
     figures.note(
         "C3 election frames of each",

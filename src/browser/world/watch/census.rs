@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(in crate::browser::world) struct WatchedElectorate {
     pub is: Electorate,
     /// Whether its lists should have the other subnets too: only a domain master joins them (Q117633).
-    spans_subnets: bool,
+    pub spans_subnets: bool,
     pub mastership: Mastership,
     pub lists: ListAudit,
 }

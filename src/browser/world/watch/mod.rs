@@ -11,7 +11,7 @@ use super::plan::Browses;
 use super::telling::{cause_in_words, change_in_words, electorate_in_words};
 use crate::base::SimTime;
 use crate::browser::ListKind;
-use crate::measure::catalogue::YES_OR_NO;
+use crate::measure::catalogue::{NOBODY, YES_OR_NO};
 use crate::measure::definition::{Definition, measures};
 use crate::measure::distribution::Distribution;
 use crate::measure::{Caption, Heading, Measure, Readings, Watcher};
@@ -158,6 +158,14 @@ impl BrowserWatch {
                     self.census.watched(&own).mastership.elects(at);
                 }
             }
+            AtBrowser::NoDomainMaster => {
+                let own = self.census.post_of(id)?.electorate.clone();
+                let is_news =
+                    self.census.watched(&own).spans_subnets && self.failing.insert((id, own.group));
+                return is_news.then(|| {
+                    format!("finds no domain master of {}: its list stays local", own.group.text())
+                });
+            }
             AtBrowser::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
             AtBrowser::Fetched(from, Err(why)) => {
                 self.failed_fetches += 1;
@@ -207,7 +215,7 @@ impl BrowserWatch {
         for it in all {
             let terms = it.mastership.terms.iter();
             let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
-            for (who, spells) in terms.chain([("nobody", &it.mastership.vacant)]) {
+            for (who, spells) in terms.chain([(NOBODY, &it.mastership.vacant)]) {
                 out.steps(masters, &format!("{}: {who}", name(&it.is)), YES_OR_NO, spells.points());
             }
         }
