@@ -10,7 +10,7 @@ mod nt;
 const PAGE: &str = "results/browsers/reality.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REALITY";
 const IS_FULL: bool = !cfg!(debug_assertions);
-const SEEDS: u64 = if IS_FULL { 100 } else { 3 };
+const SEEDS: u64 = if IS_FULL { 100 } else { 7 };
 
 /// A real figure, and with it how the simulated ones are judged.
 #[derive(Copy, Clone)]
@@ -110,7 +110,12 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
         "| figure | real | simulated | rule | holds |\n|---|---|---|---|---|\n".to_string();
     for (what, real, mut values) in figures.0 {
         let (cells, holds) = judge(real, &mut values);
-        text += &format!("| {what} | {cells} | {} |\n", if holds { "yes" } else { "**NO**" });
+        let verdict = match real {
+            Real::Share(0, _) => "",
+            _ if holds => "yes",
+            _ => "**NO**",
+        };
+        text += &format!("| {what} | {cells} | {} |\n", verdict);
     }
     text
 }

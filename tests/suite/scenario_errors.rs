@@ -766,7 +766,7 @@ error: a fault must say what breaks
   case.toml:10:1
    10 | [[fault]]
       | ^^^^^^^^^
-  one of: crash, power_cut, pause, reboot, wipe, link_down, router_down, partition, block, loss, delay, duplicate, clock_jump, clock_drift, slow_disk, full_disk, ...
+  one of: crash, power_cut, pause, reboot, wipe, link_down, router_down, partition, loss, delay, duplicate, clock_jump, clock_drift, slow_disk, full_disk, service_crash, ...
 error: this names no host
   case.toml:15:9
    15 | crash = []

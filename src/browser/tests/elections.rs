@@ -25,7 +25,9 @@ fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
     for &(kind, gap) in &hosts {
         bench
             .add(kinds[kind].0, kinds[kind].1, |profile| {
-                profile.search_wait = SimDuration::from_secs(5)
+                profile.search_wait = SimDuration::from_secs(5);
+                // With the real three seconds an equal can be through before the better one has answered.
+                profile.potential_delay.high = SimDuration::from_secs(2);
             })
             .wait(gap);
     }
