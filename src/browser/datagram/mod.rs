@@ -49,11 +49,6 @@ impl DatagramService {
         DatagramService { sender, fragments: Reassembly::default() }
     }
 
-    /// The adapter's address.
-    pub fn address(&self) -> Ipv4Addr {
-        self.sender.address
-    }
-
     /// What its datagrams say of their sender from now on.
     pub fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
         (self.sender.profile.flags, self.sender.scope) = (flags, scope);

@@ -59,6 +59,8 @@ impl BrowserTurn<'_> {
     }
 
     fn ask_master(&mut self) {
+        // One that was carried to another subnet would go on answering from there.
+        self.own.master.take_if(|_| self.own.master_until < self.clock);
         if let Some(master) = self.own.master {
             self.set(BrowserTimer::Exchange, self.profile.backup_periodicity);
             return self.fetch_by_name(
@@ -74,7 +76,9 @@ impl BrowserTurn<'_> {
     }
 
     /// A backup learns who the master is.
-    pub fn heard_master(&mut self, master: NetbiosName) {
+    pub fn heard_master(&mut self, master: NetbiosName, period_ms: u32) {
+        let kept = SimDuration::from_millis(period_ms.into()) * PERIODS_KEPT;
+        self.own.master_until = self.clock + kept.max(self.profile.backup_periodicity);
         if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
             self.own.failures = 0;
             // A new master may have called the roll: its list is worth having when all have answered.

@@ -68,6 +68,7 @@ impl BrowserTurn<'_> {
             }
             match timer {
                 BrowserTimer::Start => self.start(),
+                BrowserTimer::Election if self.profile.nmbd => self.nmbd_elect_on(),
                 BrowserTimer::Election => self.election_timer(),
                 BrowserTimer::Search => self.search(),
                 BrowserTimer::Announce => self.announce(),
@@ -124,7 +125,7 @@ impl BrowserTurn<'_> {
             }
             LocalMasterAnnouncement(said) if is_master(said.server_type) => {
                 self.end_search();
-                self.heard_master(said.name.name(Suffix::WORKSTATION));
+                self.heard_master(said.name.name(Suffix::WORKSTATION), said.period_ms);
             }
             DomainAnnouncement(said) if self.is_master() => self.list(ListKind::Domains, &said),
             AnnouncementRequest { .. } => self.asked_to_announce(to),
@@ -167,7 +168,7 @@ impl BrowserTurn<'_> {
             | NameReply::DomainMasters { request, .. } => {
                 let Some(errand) = self.end(request) else { return };
                 self.nmbd_woken();
-                self.nmbd_was_answered();
+                self.nmbd_stay_busy();
                 self.errand_done(errand, reply);
             }
             _ => return,
@@ -178,9 +179,7 @@ impl BrowserTurn<'_> {
     fn errand_done(&mut self, errand: Errand, reply: &NameReply) {
         match (errand, reply) {
             (Errand::Address(why, server, questions), NameReply::Resolved { addresses, .. }) => {
-                // Of a browser with several adapters the nearest one has this subnet's list.
-                let own = self.own.datagrams.address().to_bits();
-                match addresses.iter().min_by_key(|address| address.to_bits() ^ own) {
+                match addresses.first() {
                     Some(&address) => self.fetch(why, server, address, questions),
                     None => self.fetched(why, server, Err(FetchFailure::NameNotFound)),
                 }

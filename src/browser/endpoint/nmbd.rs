@@ -13,13 +13,16 @@ use super::turn::BrowserTurn;
 use crate::base::{SimDuration, SimTime};
 use crate::browser::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::Suffix;
-use crate::wire::browse::ElectionRequest;
+use crate::wire::browse::{ElectionRequest, name_of};
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 /// Captures show that the system lets it sleep a thousandth longer than it asks.
 const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
+/// So many rivals make a subnet busy, and its uptimes fresh: only simulated hosts could all keep step. Chosen
+/// between what was measured: three hosts tied, and among sixteen none did.
+const CROWD: usize = 6;
 /// It stands no sooner after its start: it must have its 1E name.
 const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
 /// Between two writings of browse.dat, and how long an answered question keeps it busy. Neither is seen on
@@ -108,7 +111,7 @@ impl BrowserTurn<'_> {
         changes.into_iter().for_each(|(kind, changes)| self.tell_changes(kind, changes));
     }
 
-    pub fn nmbd_was_answered(&mut self) {
+    pub fn nmbd_stay_busy(&mut self) {
         if let Some(nmbd) = &mut self.own.nmbd {
             nmbd.busy_until = Some(whole_second(self.now.time) + QUESTION_LASTS);
         }
@@ -140,7 +143,11 @@ impl BrowserTurn<'_> {
         };
         nmbd.elections_at = clock;
         let Candidacy::Running(sent) = self.own.election.candidacy else { return };
-        self.send_candidacy(self.criteria(), self.uptime_ms(clock));
+        let is_crowded = nmbd.rivals.len() >= CROWD;
+        self.send_candidacy(
+            self.criteria(),
+            self.uptime_ms(if is_crowded { self.now.time } else { clock }),
+        );
         self.own.election.candidacy = Candidacy::Running(sent + 1);
         if let Some(nmbd) = self.own.nmbd.as_mut().filter(|_| sent + 1 == FRAMES_TO_WIN) {
             (nmbd.has_won, self.own.election.candidacy) = (true, Candidacy::Idle);
@@ -148,10 +155,21 @@ impl BrowserTurn<'_> {
         }
     }
 
+    /// It sends the last frame of an election that a clash had interrupted.
+    pub fn nmbd_elect_on(&mut self) {
+        if self.is_browser() {
+            self.own.election.candidacy = Candidacy::Running(FRAMES_TO_WIN - 1);
+        }
+    }
+
     /// A weaker frame does not make one that runs count anew.
     pub fn nmbd_heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
         let wins = self.beats(self.uptime_ms(self.now.time), rival);
         let Some(nmbd) = &mut self.own.nmbd else { return };
+        let name = name_of(rival.name, Suffix::WORKSTATION);
+        if nmbd.rivals.len() < CROWD && rival.version > 0 && !nmbd.rivals.contains(&name) {
+            nmbd.rivals.push(name);
+        }
         nmbd.needs_election = wins && self.own.election.candidacy == Candidacy::Idle;
         if !wins {
             self.own.election.candidacy = Candidacy::Idle;
@@ -161,6 +179,7 @@ impl BrowserTurn<'_> {
 
     /// Its only way to notice that the master is gone.
     pub fn nmbd_search(&mut self) {
+        self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
         self.set(BrowserTimer::Search, self.profile.master_check);
         if !self.is_master() {
             self.resolve(self.group(Suffix::LOCAL_MASTER), Errand::MasterLives);

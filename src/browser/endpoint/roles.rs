@@ -275,8 +275,11 @@ impl BrowserTurn<'_> {
             self.step_down();
         }
         if self.profile.nmbd && self.own.election.candidacy != Candidacy::Idle {
-            if !self.draw(|chance| chance.chance(NMBD_ELECTS_ON)) {
-                self.own.election.candidacy = Candidacy::Idle;
+            self.own.election.candidacy = Candidacy::Idle;
+            if self.draw(|chance| chance.chance(NMBD_ELECTS_ON)) {
+                // When the last frames of all its rivals have passed.
+                self.set(BrowserTimer::Election, SimDuration::from_secs(1));
+                self.nmbd_stay_busy();
             }
         } else if !yields {
             self.call_election(ElectionCause::TwoMasters);

@@ -92,6 +92,8 @@ pub struct NmbdLoop {
     /// Its clock when it last looked after elections.
     pub elections_at: SimTime,
     pub needs_election: bool,
+    /// The first few candidates that it has heard since its last search for a master.
+    pub rivals: Vec<NetbiosName>,
     /// Whether it has ever won.
     pub has_won: bool,
     /// Whether it has sent a broadcast, which wakes it too.
@@ -170,6 +172,8 @@ pub struct Endpoint {
     /// A backup's master, and how many fetches have failed in a row.
     pub master: Option<NetbiosName>,
     pub failures: u8,
+    /// When that master has been silent on this subnet for three of its periods.
+    pub master_until: SimTime,
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
     /// Fetches that wait for their time.
     pub visits: Vec<(SimTime, FetchFor, NetbiosName, Ipv4Addr)>,
@@ -197,6 +201,7 @@ impl Endpoint {
             backups: Vec::new(),
             master: None,
             failures: 0,
+            master_until: SimTime::ZERO,
             domain_master: None,
             visits: Vec::new(),
             errands: Vec::new(),

@@ -227,3 +227,10 @@ fn what_makes_no_sense_is_logged() {
         .say_bytes(name("LAB", 0x1E), &[8, 1]);
     assert_eq!((bench.events(0), bench.with_role(Master)), (vec![8004, 8006], vec![0]));
 }
+
+#[test]
+fn a_backup_misses_a_master_that_answers_from_another_subnet() {
+    let mut bench = Bench::of(&[(Nt40, BackupController); 2]);
+    bench.hosts[0].0 = 1;
+    assert_eq!(bench.wait(3000).with_role(Master), [0, 1]);
+}
