@@ -13,6 +13,8 @@ use crate::wire::{NetbiosName, Suffix};
 const TRIES: u8 = 3;
 const BROWSERS_ASKED_FOR: u8 = 4;
 const BROWSERS_KEPT: usize = 3;
+/// Set in the tokens of requests to a 1B name, so that an answer tells who was asked.
+const TO_DOMAIN_MASTER: u32 = 1 << 31;
 /// Requests in hand. Chosen.
 const BROWSES_MAX: usize = 64;
 /// What a server is called whose name is not known (Q161431).
@@ -36,11 +38,14 @@ impl BrowserTurn<'_> {
             token: 0,
             until: None,
             failure: BrowseFailure::NoMaster,
+            is_served: false,
         });
     }
 
     fn show(&mut self, browse: &OpenBrowse, servers: Result<FetchedList, BrowseFailure>) {
-        self.out.push(BrowserOutput::Browsed { request: browse.request, servers });
+        if !browse.is_served {
+            self.out.push(BrowserOutput::Browsed { request: browse.request, servers });
+        }
     }
 
     /// Tries the next thing that may bring a list.
@@ -76,7 +81,7 @@ impl BrowserTurn<'_> {
 
     fn ask_for_backups(&mut self, mut browse: OpenBrowse) {
         if browse.tries == 0 || !self.profile.repeats_token {
-            self.own.token = self.own.token.wrapping_add(1);
+            self.own.token = (self.own.token + 1) % TO_DOMAIN_MASTER;
             browse.token = self.own.token;
         }
         let frame =
@@ -85,8 +90,11 @@ impl BrowserTurn<'_> {
         // Before it gives up it turns to the PDC: so one who has dialled in browses (MS-BRWS 3.1.6, Q126420).
         let is_last = browse.tries + 1 == TRIES;
         if self.profile.knows_domain_master
+            && !browse.is_served
             && (browse.domain != self.host.domain || self.profile.asks_own_domain_master || is_last)
         {
+            let token = browse.token | TO_DOMAIN_MASTER;
+            let frame = BrowseFrame::GetBackupListRequest { count: BROWSERS_ASKED_FOR, token };
             self.send(
                 browse.domain.with_suffix(Suffix::DOMAIN_MASTER),
                 DatagramRoute::Resolve,
@@ -110,6 +118,7 @@ impl BrowserTurn<'_> {
             if browse.tries < TRIES {
                 self.ask_for_backups(browse);
             } else {
+                self.own.browsers.retain(|known| known.0 != browse.domain);
                 self.force_election(browse.domain, ElectionCause::ClientUnanswered);
                 self.show(&browse, Err(BrowseFailure::NoMaster));
             }
@@ -117,10 +126,14 @@ impl BrowserTurn<'_> {
     }
 
     pub fn heard_backups(&mut self, token: u32, names: BackupNames<'_>) {
-        let Some(browse) = self.take_browse(|open| open.until.is_some() && open.token == token)
-        else {
-            return;
+        let (is_far, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
+        let waits = |open: &OpenBrowse| {
+            open.until.is_some() && open.token == token && !(is_far && open.is_served)
         };
+        let Some(browse) = self.take_browse(waits) else { return };
+        if is_far && browse.domain == self.host.domain {
+            self.own.browses.push(OpenBrowse { is_served: true, ..browse });
+        }
         let mut names = Vec::from_iter(names.iter().map(|name| name_of(name, Suffix::WORKSTATION)));
         names.retain(|&name| name != self.host.name);
         self.draw(|chance| chance.shuffle(&mut names));
@@ -128,7 +141,9 @@ impl BrowserTurn<'_> {
         self.own
             .browsers
             .extend(names.iter().take(BROWSERS_KEPT).map(|&name| (browse.domain, name)));
-        self.go_on(browse);
+        if !browse.is_served {
+            self.go_on(browse);
+        }
     }
 
     pub fn user_fetched(

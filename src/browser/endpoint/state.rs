@@ -138,7 +138,7 @@ pub enum Errand {
 }
 
 /// A user's request in hand.
-#[derive(Debug)]
+#[derive(Copy, Clone, Debug)]
 pub struct OpenBrowse {
     pub request: u32,
     pub domain: NetbiosName,
@@ -148,6 +148,8 @@ pub struct OpenBrowse {
     /// While it waits for their answer.
     pub until: Option<SimTime>,
     pub failure: BrowseFailure,
+    /// The domain master has served the user: what is left is whether this subnet has a master.
+    pub is_served: bool,
 }
 
 /// The browser of one adapter (Q133241).

@@ -234,3 +234,15 @@ fn a_backup_misses_a_master_that_answers_from_another_subnet() {
     bench.hosts[0].0 = 1;
     assert_eq!(bench.wait(3000).with_role(Master), [0, 1]);
 }
+
+#[test]
+fn a_client_that_only_the_domain_master_answers_forces_an_election_too() {
+    for version in [Nt40, W2k] {
+        let mut bench = Bench::of(&[(Nt40, PrimaryController)]);
+        bench.subnet = 1;
+        bench.add(Nt40, Server, |_| {}).add(version, Workstation, |_| {}).wait(60);
+        assert!(bench.browse(2).is_ok() && !bench.has_called(2, ElectionCause::ClientUnanswered));
+        assert!(bench.kill(1).browse(2).is_ok());
+        assert_eq!(bench.with_role(Master), [0, 2]);
+    }
+}

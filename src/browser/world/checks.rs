@@ -26,6 +26,7 @@ const OF_WINDOWS_BROWSERS: &[&str] = &[
     "backup_periodicity",
     "search_tries",
     "search_wait",
+    "elects_at_shutdown",
 ];
 /// Of how Windows announces itself, and browses.
 const OF_WINDOWS_SERVERS: &[&str] =
@@ -35,7 +36,6 @@ const OF_BROWSERS: &[&str] = &[
     "preferred_master",
     "os_level",
     "master_periodicity",
-    "elects_at_shutdown",
     "ignores_other_masters",
     "max_ttl",
     "asks_controllers",
