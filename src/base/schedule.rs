@@ -9,7 +9,7 @@ use super::time::{SimDuration, SimTime};
 use std::fmt;
 
 /// An actor: an index, nothing more. What stands behind it is the world's business.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct ActorId(pub u32);
 
 /// Who caused an event, and as their how-manyeth. Unique within a run.

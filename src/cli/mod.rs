@@ -21,6 +21,7 @@ mod browse;
 mod capture;
 mod chart;
 mod check;
+mod chosen;
 mod exit;
 mod explain;
 mod files;

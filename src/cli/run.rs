@@ -1,9 +1,8 @@
 //! `winstorm run`: one scenario, one seed, judged and shown.
 
 use super::capture::CaptureFile;
-use super::exit::{
-    Exit, fault, print_json, print_styled, progress_bar, refused, style, tell, unwritten,
-};
+use super::chosen::ChosenRun;
+use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
 use super::files::apart_from;
 use super::signals::Signals;
 use super::trace::TraceFile;
@@ -11,7 +10,7 @@ use crate::base::SimTime;
 use crate::explore::{RunOptions, TraceLine, exports, first_difference, run};
 use crate::measure::RunResult;
 use crate::report::{self, Extras, Folder};
-use crate::scenario::{HostRef, Plan, SMALL, load_file, parse_moment};
+use crate::scenario::{HostRef, Plan, parse_moment};
 use crate::sim::World;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -19,18 +18,8 @@ use std::sync::Arc;
 
 #[derive(Args, Debug)]
 pub(super) struct RunArguments {
-    /// The scenario file.
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
-    /// The seed; the scenario's own, or 1, if not given.
-    #[arg(long, value_name = "N")]
-    seed: Option<u64>,
-    /// Set a value of the file: `host.wins-a.wins.pull_interval=15min`.
-    #[arg(long, value_name = "PATH=VALUE")]
-    set: Vec<String>,
-    /// Run the small size that the scenario names for itself.
-    #[arg(long)]
-    small: bool,
+    #[command(flatten)]
+    chosen: ChosenRun,
     /// Stop at this simulated time: `9h 30min` or `09:30`.
     #[arg(long, value_name = "T")]
     until: Option<String>,
@@ -63,34 +52,16 @@ pub(super) enum SummaryFormat {
     Json,
 }
 
-impl RunArguments {
-    /// What is set, the small size first: single values count after it.
-    fn overrides(&self) -> Vec<String> {
-        let small = self.small.then(|| SMALL.to_string());
-        small.into_iter().chain(self.set.iter().cloned()).collect()
-    }
-}
-
-/// The override that gives the scenario its seed.
-pub(super) fn sets_seed(overrides: &[String]) -> Option<&String> {
-    overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
-}
-
 pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
-    if let (Some(seed), Some(set)) = (arguments.seed, sets_seed(&arguments.set)) {
-        return Err(mistake!("--seed {seed} --set {set}: leave out one of them"));
-    }
-    let plan = load_file(&arguments.file, &arguments.overrides()).map_err(refused)?;
-    tell(&plan.notes);
+    let plan = arguments.chosen.load()?;
     let until = arguments.until.as_deref().map(|text| until(text, &plan)).transpose()?;
     let asked = asked_hosts(&arguments.registry, &plan)?;
     arguments.out.as_deref().map_or(Ok(()), |out| apart_from(out, &plan.files))?;
-    let plan = Arc::new(plan);
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
     let folder = folder.map_err(|e| unwritten(&e))?;
 
     let signals = Signals::listen();
-    let name = arguments.file.display().to_string();
+    let name = arguments.chosen.name();
     #[expect(clippy::disallowed_types, reason = "how long the run took here, shown and never used")]
     let started = std::time::Instant::now();
     let mut exported = Vec::new();
@@ -108,16 +79,16 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         signals.received().is_none()
     };
     let options = RunOptions {
-        seed: arguments.seed,
+        seed: arguments.chosen.seed,
         until,
         without: None,
         capture: capture.as_ref().map(CaptureFile::tap),
-        trace: line.as_mut().map(|line| line as &mut dyn FnMut(&TraceLine<'_>)),
+        tracers: line.iter_mut().map(|line| line as _).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
     };
     let mut result = run(&name, &plan, options).map_err(|e| fault(&e))?;
-    result.overrides = arguments.overrides();
+    result.overrides = arguments.chosen.overrides();
     bar.finish_and_clear();
     let pending = [capture.map(CaptureFile::finish), trace.map(TraceFile::finish)];
     let wall_s = Some(started.elapsed().as_secs_f64());
@@ -177,7 +148,7 @@ fn twice(
 ) -> Result<(), Exit> {
     let end = SimTime::ZERO + first.sim_time;
     let until = until.or((first.sim_time < plan.duration).then_some(end));
-    let options = RunOptions { seed: arguments.seed, until, ..RunOptions::default() };
+    let options = RunOptions { seed: arguments.chosen.seed, until, ..RunOptions::default() };
     let second = run(name, plan, options).map_err(|e| fault(&e))?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
         eprintln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
@@ -186,7 +157,7 @@ fn twice(
     eprintln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
-    match first_difference(name, plan, arguments.seed, until).map_err(|e| fault(&e))? {
+    match first_difference(name, plan, arguments.chosen.seed, until).map_err(|e| fault(&e))? {
         Some(difference) => eprintln!("{difference}"),
         None => eprintln!("two further runs did not differ; actors that did: {actors}"),
     }

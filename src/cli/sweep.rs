@@ -1,11 +1,12 @@
 //! `winstorm sweep`: every combination of what varies, times every seed.
 
+use super::chosen::sets_seed;
 use super::exit::{
     Exit, fault, of_sweep, print_json, print_styled, progress_bar, refused, style, tell, unwritten,
 };
 use super::files::apart_from;
 use super::measures::{DRAWN, can_be_drawn};
-use super::run::{SummaryFormat, sets_seed};
+use super::run::SummaryFormat;
 use super::signals::Signals;
 use crate::explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use crate::measure::FaultSpan;

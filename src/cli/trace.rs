@@ -58,7 +58,7 @@ impl TraceFile {
             kind,
             index,
             causes: [line.dispatched.first_sequence, line.dispatched.next_sequence],
-            says: line.moments.iter().map(|m| format!("{}: {}", m.who, m.what)).collect(),
+            says: line.incidents.iter().map(|m| m.says.clone()).collect(),
         };
         let written = serde_json::to_writer(&mut self.file, &line)
             .map_err(io::Error::from)

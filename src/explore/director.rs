@@ -6,6 +6,7 @@
 
 use super::timeline::Timeline;
 use crate::base::{ActorId, Event, ManyStreams, Scheduler, SimTime, Streams};
+use crate::measure::IncidentKind;
 use crate::scenario::{
     Boot, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef, WorkloadRef,
 };
@@ -102,7 +103,7 @@ impl Director {
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
-                timeline.fault_moment(event.time, occurrence, "begins");
+                timeline.fault_moment(event.time, event.target, occurrence, IncidentKind::Fault);
                 if let Some(until) = occurrence.until {
                     let actor = stage.lasting.places.fault_actors[occurrence.fault.index()];
                     stage.sched.schedule(until, actor, kind::END | index as u32);
@@ -110,7 +111,12 @@ impl Director {
             }
             kind::END => {
                 self.occurrences[index].end(&mut stage);
-                timeline.fault_moment(event.time, &self.occurrences[index], "over");
+                timeline.fault_moment(
+                    event.time,
+                    event.target,
+                    &self.occurrences[index],
+                    IncidentKind::Heal,
+                );
             }
             kind::STEP => {
                 let step = StepRef(index as u32);

@@ -4,11 +4,11 @@ use super::faults::{stretches_of, times_of};
 use super::signal::{Judged, Mode, Signal, Truth};
 use super::tallies::{
     CountedLookups, count, judge_measure, judge_stretches, judge_tallies, less_silence,
-    measure_is_final, windows_of,
+    measure_is_final, stretch_broken_at, windows_of,
 };
 use crate::base::{SimDuration, SimTime};
 use crate::measure::figures::so_many;
-use crate::measure::{ExpectationResult, Measure, Verdict};
+use crate::measure::{Breach, ExpectationResult, Measure, Verdict};
 use crate::scenario::{
     Ended, ExpectKind, ExpectPlan, Gone, HostRef, How, Moment, Occurrence, Plan, StepRef, Tally,
     View, hosts_by_name,
@@ -236,7 +236,8 @@ impl Judge {
                 detail += &format!("; {}", look(view));
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.word());
-            ExpectationResult { name, kind, verdict, detail }
+            let breach = (verdict == Verdict::Fail).then(|| one.breach(end, view, &detail));
+            ExpectationResult { name, kind, verdict, detail, breach }
         };
         self.expectations.iter().map(result).collect()
     }
@@ -343,6 +344,23 @@ impl Expectation {
             (_, verdict) => verdict,
         };
         (verdict, detail)
+    }
+
+    /// When and how it failed.
+    fn breach(&self, end: SimTime, view: &View<'_>, detail: &str) -> Breach {
+        let wanted = self.mode != Mode::Never;
+        let (at, found) = match (&self.follow, &self.plan.condition.how) {
+            (Follow::Signal(signal), _) => signal.broken(end).unzip(),
+            (Follow::Tally(_, counted), How::Tally(tally)) => {
+                let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
+                (failed.and_then(|one| one.turned), None)
+            }
+            (Follow::Stretches(stretches), How::Stretch(stretch)) => {
+                (stretch_broken_at(stretch, wanted, stretches, view, end), None)
+            }
+            _ => (None, None),
+        };
+        Breach { at: at.unwrap_or(end), rule: None, what: found.flatten().unwrap_or(detail.into()) }
     }
 
     /// The last moment that counts.

@@ -10,6 +10,7 @@ mod exports;
 mod faults;
 mod judge;
 mod measuring;
+mod narration;
 #[cfg(test)]
 mod packet_tests;
 mod pool;
@@ -19,11 +20,14 @@ mod signal;
 mod sweep;
 mod tallies;
 mod timeline;
+mod tracer;
 mod watch;
 
 pub use build::BuildError;
 pub use each_entry::{Missed, WithoutEach, without_each_entry};
 pub use exports::exports;
+pub use narration::packet_in_words;
 pub use pool::threads;
-pub use run::{RunOptions, TraceLine, first_difference, run};
+pub use run::{RunOptions, first_difference, run};
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};
+pub use tracer::{TraceLine, Tracer};

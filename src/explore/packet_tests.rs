@@ -25,7 +25,7 @@ step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
     let mut count = |line: &TraceLine<'_>| {
         events += u64::from(line.dispatched.event.payload & NETWORK_EVENT != 0);
     };
-    let options = RunOptions { trace: Some(&mut count), ..RunOptions::default() };
+    let options = RunOptions { tracers: vec![&mut count], ..RunOptions::default() };
     run("counts", &plan, options).expect("a world");
     [events, DECODED.get() - before]
 }

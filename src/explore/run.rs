@@ -3,11 +3,12 @@
 use super::build::{BuildError, Built, build};
 use super::director::Director;
 use super::faults::occurrences;
-use super::timeline::Moments;
+use super::narration::narrators;
+use super::tracer::{TraceLine, Tracer};
 use super::watch::Watch;
 use crate::base::{ActorId, Event, SimDuration, SimTime, Streams};
-use crate::measure::{NotableEvent, Readings, RunResult};
-use crate::net::Capture;
+use crate::measure::{Readings, RunResult};
+use crate::net::{Capture, Postmark};
 use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
 use crate::sim::kernel::{self, Kernel};
 use crate::sim::trace::{self, Dispatched, Observer, RunTrace};
@@ -26,24 +27,12 @@ pub struct RunOptions<'a> {
     pub without: Option<EntryRef>,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,
-    /// Is shown every dispatched event in words.
-    pub trace: Option<&'a mut dyn FnMut(&TraceLine<'_>)>,
+    /// Are shown dispatched events in words.
+    pub tracers: Vec<&'a mut dyn Tracer>,
     /// Is told from time to time how far the run is; ends it early by returning false.
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
     /// Is shown the world as the run leaves it.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
-}
-
-/// A dispatched event with names instead of numbers.
-pub struct TraceLine<'a> {
-    /// The event and what it caused.
-    pub dispatched: &'a Dispatched,
-    /// Whose event it is.
-    pub target: &'a str,
-    /// Who caused it.
-    pub cause: &'a str,
-    /// What is worth telling of it: the lines of the timeline, and those that found no room there.
-    pub moments: &'a [NotableEvent],
 }
 
 /// Everything a run consists of, as the event loop's world.
@@ -91,22 +80,8 @@ const PROGRESS_STEPS: u64 = 200;
 ///
 /// # Errors
 /// The plan does not hold together, which the loader should have found.
-pub fn run(
-    name: &str,
-    plan: &Arc<Plan>,
-    mut options: RunOptions<'_>,
-) -> Result<RunResult, BuildError> {
-    let trace = options.trace.take();
-    match trace {
-        None => run_observed(name, plan, options, |_, _| ()).map(|(result, ())| result),
-        Some(trace) => {
-            let (result, _) = run_observed(name, plan, options, |names, watch| {
-                let moments = watch.timeline.moments.insert(Moments::default()).clone();
-                ActorNames { names, trace, moments }
-            })?;
-            Ok(result)
-        }
-    }
+pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
+    run_observed(name, plan, options, ()).map(|(result, ())| result)
 }
 
 /// Runs a plan twice more, recording every event, and tells in words where the runs first differ; `None`
@@ -121,9 +96,8 @@ pub fn first_difference(
     until: Option<SimTime>,
 ) -> Result<Option<String>, BuildError> {
     let options = || RunOptions { seed, until, ..RunOptions::default() };
-    let recording = |_, _: &mut Watch| RunTrace::default();
-    let (result, first) = run_observed(name, plan, options(), recording)?;
-    let (_, second) = run_observed(name, plan, options(), recording)?;
+    let (result, first) = run_observed(name, plan, options(), RunTrace::default())?;
+    let (_, second) = run_observed(name, plan, options(), RunTrace::default())?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| in_words(&difference, &names)))
 }
@@ -158,7 +132,7 @@ fn run_observed<O: Observer>(
     name: &str,
     plan: &Arc<Plan>,
     mut options: RunOptions<'_>,
-    observer: impl FnOnce(Vec<String>, &mut Watch) -> O,
+    mut observer: O,
 ) -> Result<(RunResult, O), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
     let streams = Streams::new(seed);
@@ -166,12 +140,15 @@ fn run_observed<O: Observer>(
     let occurrences = occurrences(plan, streams);
     world.net.set_capture(options.capture.take());
     let mut watch = Watch::new(plan.clone(), &occurrences);
+    watch.timeline.operator = places.operator;
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
     director.schedule(&mut kernel);
     watch.judging(&world, |judge, view| judge.begin(view));
     let mut running = Running { world, director, watch };
-    let mut observer = observer(actor_names.clone(), &mut running.watch);
+    let faults: Vec<_> =
+        running.director.occurrences.iter().map(|one| (one.from, one.until)).collect();
+    options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
     let step = match options.progress {
@@ -181,7 +158,12 @@ fn run_observed<O: Observer>(
     let mut at = SimTime::ZERO;
     while at < end {
         at = (at + step).min(end);
-        kernel.run_observed(at, &mut running, &mut observer);
+        if options.tracers.is_empty() {
+            kernel.run_observed(at, &mut running, &mut observer);
+        } else {
+            let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
+            kernel.run_until(at, &mut TracedRun { running: &mut running, tracers, names });
+        }
         if let Some(progress) = &mut options.progress
             && !progress(at)
         {
@@ -231,26 +213,52 @@ fn run_observed<O: Observer>(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
+        why: None,
     };
     Ok((result, observer))
 }
 
-/// Shows events with the names of their actors.
-struct ActorNames<'a> {
-    names: Vec<String>,
-    trace: &'a mut dyn FnMut(&TraceLine<'_>),
-    moments: Moments,
+/// A run that somebody traces.
+struct TracedRun<'a, 't> {
+    running: &'a mut Running,
+    tracers: &'a mut [&'t mut dyn Tracer],
+    names: &'a [String],
 }
 
-impl Observer for ActorNames<'_> {
-    fn dispatched(&mut self, dispatched: &Dispatched) {
-        let name = |actor: ActorId| self.names.get(actor.0 as usize).map_or("", String::as_str);
-        (self.trace)(&TraceLine {
-            dispatched,
-            target: name(dispatched.event.target),
-            cause: name(dispatched.event.id.lane()),
-            moments: &self.moments.borrow(),
-        });
-        self.moments.borrow_mut().clear();
+impl kernel::Actors for TracedRun<'_, '_> {
+    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(event.time));
+        let Running { world, watch, director } = &mut *self.running;
+        if wanted != watch.timeline.incidents.is_some() {
+            world.net.follow(wanted);
+            watch.timeline.incidents = wanted.then(Vec::new);
+            watch.narrators = if wanted { narrators(&director.plan) } else { Vec::new() };
+        }
+        let first_sequence = kernel.next_sequence(event.target);
+        self.running.dispatch(event, kernel);
+        let Some(incidents) = &mut self.running.watch.timeline.incidents else { return };
+        let postmarks = self.running.world.net.postmarks();
+        // A host is known to have taken a packet only when it has answered; it has taken it before.
+        postmarks.sort_by_key(|mark| !matches!(mark, Postmark::Taken { .. }));
+        let line = TraceLine {
+            dispatched: &Dispatched {
+                ordinal: kernel.events_dispatched() - 1,
+                event,
+                first_sequence,
+                next_sequence: kernel.next_sequence(event.target),
+                digest: kernel.digest(),
+            },
+            target: &self.names[event.target.0 as usize],
+            cause: &self.names[event.id.lane().0 as usize],
+            postmarks,
+            incidents,
+        };
+        for tracer in self.tracers.iter_mut() {
+            if tracer.wants(event.time) {
+                tracer.line(&line);
+            }
+        }
+        incidents.clear();
+        postmarks.clear();
     }
 }

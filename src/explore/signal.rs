@@ -214,44 +214,70 @@ impl Signal {
         })
     }
 
+    fn judge_stretch(&self, i: usize, end: SimTime) -> Judged {
+        let (from, until) = self.stretches[i];
+        if from > end {
+            return (Verdict::NotJudged, format!("the run ended before {from}"));
+        }
+        let judged = match &self.truth {
+            Truth::Level(changes) => self.judge_level(changes, from, until, end),
+            Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
+                match self.mode {
+                    Mode::Never => (Verdict::Pass, "not once".into()),
+                    _ if until > end => {
+                        (Verdict::NotJudged, format!("the run ended before {until}"))
+                    }
+                    _ => (Verdict::Fail, "not once".into()),
+                }
+            }
+            Truth::Pulses(pulses) => {
+                let judged = judge_pulses(self.mode, &pulses[i], until, end);
+                match self.silence(&pulses[i], end).filter(|_| judged.0 == Verdict::Pass) {
+                    Some(silent) => (Verdict::NotJudged, silent),
+                    None => judged,
+                }
+            }
+        };
+        let open = match self.mode {
+            Mode::Always | Mode::Never => judged.0 == Verdict::Pass,
+            Mode::Reach => judged.0 == Verdict::Fail,
+            Mode::Goal { .. } => false,
+        };
+        match open && until > end {
+            true => (Verdict::NotJudged, format!("the run ended at {end}, before {until}")),
+            false => judged,
+        }
+    }
+
+    /// When it failed first, if it did, and what was found then.
+    pub(super) fn broken(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
+        let i =
+            (0..self.stretches.len()).find(|&i| self.judge_stretch(i, end).0 == Verdict::Fail)?;
+        let (from, until) = self.stretches[i];
+        let away = self.nobody.iter().find(|(since, back)| (*since..*back).contains(&from));
+        let from = away.map_or(from, |&(_, back)| back);
+        let at = match (&self.truth, self.mode) {
+            (Truth::Level(changes), Mode::Always | Mode::Never) => {
+                held(changes, self.mode == Mode::Never, from, until).next().map(|run| run.0)
+            }
+            // Reached in time, and broken too soon.
+            (Truth::Level(changes), _) => {
+                held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
+            }
+            (Truth::Pulses(pulses), Mode::Always) => pulses[i].first_bad,
+            (Truth::Pulses(pulses), Mode::Never) => pulses[i].first_good,
+            (Truth::Pulses(pulses), _) => pulses[i].last_bad,
+        };
+        let at = at.unwrap_or(until).min(end);
+        Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))
+    }
+
     /// The verdict at the end of the run: the worst of its stretches that could be judged.
     pub(super) fn judge(&self, end: SimTime) -> Judged {
         if self.stretches.is_empty() {
             return (Verdict::NotJudged, "the moment it refers to never came".into());
         }
-        let each = self.stretches.iter().enumerate().map(|(i, &(from, until))| {
-            if from > end {
-                return (Verdict::NotJudged, format!("the run ended before {from}"));
-            }
-            let judged = match &self.truth {
-                Truth::Level(changes) => self.judge_level(changes, from, until, end),
-                Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
-                    match self.mode {
-                        Mode::Never => (Verdict::Pass, "not once".into()),
-                        _ if until > end => {
-                            (Verdict::NotJudged, format!("the run ended before {until}"))
-                        }
-                        _ => (Verdict::Fail, "not once".into()),
-                    }
-                }
-                Truth::Pulses(pulses) => {
-                    let judged = judge_pulses(self.mode, &pulses[i], until, end);
-                    match self.silence(&pulses[i], end).filter(|_| judged.0 == Verdict::Pass) {
-                        Some(silent) => (Verdict::NotJudged, silent),
-                        None => judged,
-                    }
-                }
-            };
-            let open = match self.mode {
-                Mode::Always | Mode::Never => judged.0 == Verdict::Pass,
-                Mode::Reach => judged.0 == Verdict::Fail,
-                Mode::Goal { .. } => false,
-            };
-            match open && until > end {
-                true => (Verdict::NotJudged, format!("the run ended at {end}, before {until}")),
-                false => judged,
-            }
-        });
+        let each = (0..self.stretches.len()).map(|i| self.judge_stretch(i, end));
         let (open, judged): (Vec<Judged>, Vec<Judged>) =
             each.partition(|(verdict, _)| *verdict == Verdict::NotJudged);
         let worst = judged.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });

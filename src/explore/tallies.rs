@@ -21,6 +21,8 @@ pub(super) struct CountedLookups {
     /// Addresses that were given though whoever holds the name was down, where they do not count. Nobody
     /// could have succeeded, and the verdict says how many they were.
     ghosts: u64,
+    /// When the count last came to keep to the condition, or not to.
+    pub(super) turned: Option<SimTime>,
 }
 
 impl CountedLookups {
@@ -60,9 +62,13 @@ pub(super) fn count(
             break;
         }
         if at <= until {
+            let held = (counted.all > 0).then(|| counted.holds(tally));
             counted.hits += u64::from(hit);
             counted.all += u64::from(counts);
             counted.ghosts += u64::from(ghost);
+            if counts && held != Some(counted.holds(tally)) {
+                counted.turned = Some(at);
+            }
         }
     }
 }
@@ -108,7 +114,7 @@ pub(super) fn judge_tallies(
             let total = seen.iter().fold(CountedLookups::default(), |a, (_, b)| CountedLookups {
                 hits: a.hits + b.hits,
                 all: a.all + b.all,
-                ghosts: 0,
+                ..CountedLookups::default()
             });
             (Verdict::Pass, text(&total) + &ghosts)
         }
@@ -152,6 +158,28 @@ pub(super) fn judge_stretches(
     let decides = mode != Mode::Always;
     let (holds, seen) = looked.iter().find(|(holds, _)| *holds == decides).unwrap_or(first);
     (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
+}
+
+/// When the first stretch failed: the earliest end with which it would have, or its own if more time could have
+/// mended it.
+pub(super) fn stretch_broken_at(
+    stretch: &Stretch,
+    wanted: bool,
+    stretches: &[(SimTime, SimTime)],
+    view: &View<'_>,
+    end: SimTime,
+) -> Option<SimTime> {
+    let fails = |from, until: SimTime| (stretch.judge)(view, (from, until.min(end))).0 != wanted;
+    let &(from, until) =
+        stretches.iter().find(|&&(from, until)| from <= end && fails(from, until))?;
+    let (mut sound, mut broken) = (from, until.min(end));
+    if (stretch.is_final)(!wanted) && !fails(from, from) {
+        while sound.0 + 1 < broken.0 {
+            let middle = SimTime(sound.0.midpoint(broken.0));
+            *(if fails(from, middle) { &mut broken } else { &mut sound }) = middle;
+        }
+    }
+    Some(broken)
 }
 
 /// Whether what a measure says of its limits now is so for good: too much is, of what cannot fall.

@@ -1,22 +1,17 @@
 //! The moments of a run that a reader wants to see, and its faults as they were.
 
-use crate::base::SimTime;
-use crate::measure::{By, FaultSpan, NotableEvent, PacketsHit};
-use crate::scenario::{HostRef, Occurrence, Plan, StepRef, Witness, hosts_in_words};
+use crate::base::{ActorId, SimTime};
+use crate::measure::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
+use crate::scenario::{HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words};
 use crate::sim::{Happening, LogEntry, What, World};
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::rc::Rc;
 use std::sync::Arc;
 
 /// Notable events kept; a storm has thousands of the same.
 const NOTABLE_MAX: usize = 400;
 /// A step's line grows by its outcomes up to about so many bytes; a trace has them all.
 const STEP_TEXT_MAX: usize = 400;
-
-/// Moments on their way to a trace.
-pub(super) type Moments = Rc<RefCell<Vec<NotableEvent>>>;
 
 /// What is told of a run.
 #[derive(Default)]
@@ -26,8 +21,9 @@ pub(super) struct Timeline {
     pub(super) notable_left_out: u64,
     /// By step: its place among the notable moments, so that its outcome can be added.
     steps_told: BTreeMap<StepRef, usize>,
-    /// For a trace: moments since the last event, those left out of the timeline too.
-    pub(super) moments: Option<Moments>,
+    /// While somebody traces: all that happened in this event, whether the timeline has room for it or not.
+    pub(super) incidents: Option<Vec<Incident>>,
+    pub(super) operator: ActorId,
     /// Who has logged which event, and about which server.
     logged_by: BTreeSet<(HostRef, u16, Option<String>)>,
     /// By host.
@@ -64,7 +60,7 @@ impl Timeline {
             What::Logged(LogEntry { id, words, name, peer, is_rare, is_told: false }) => {
                 let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
-                if is_new || self.moments.is_some() {
+                if is_new || self.incidents.is_some() {
                     let peer = server.or_else(|| Some(self.machine_at(peer?, world)));
                     let about: Vec<String> =
                         name.iter().map(ToString::to_string).chain(peer).collect();
@@ -116,11 +112,29 @@ impl Timeline {
     }
 
     /// For a trace: a fault begins or ends. The timeline has its faults from [`Timeline::spans`].
-    pub(super) fn fault_moment(&self, at: SimTime, occurrence: &Occurrence, what: &str) {
-        if let Some(moments) = &self.moments {
-            let what = format!("{}: {what}", self.span(at, occurrence).title());
-            let who = "fault".to_string();
-            moments.borrow_mut().push(NotableEvent { at, who, what, by: By::Host });
+    pub(super) fn fault_moment(
+        &mut self,
+        at: SimTime,
+        by: ActorId,
+        occurrence: &Occurrence,
+        kind: IncidentKind,
+    ) {
+        if self.incidents.is_some() {
+            let what = if kind == IncidentKind::Fault { "begins" } else { "over" };
+            let says = format!("{}: {what}", self.span(at, occurrence).title());
+            let victims =
+                occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
+            self.trace(at, by, || (kind, says, victims));
+        }
+    }
+
+    /// For a trace alone.
+    pub(super) fn trace(&mut self, at: SimTime, actor: ActorId, saying: impl FnOnce() -> Saying) {
+        let Some(incidents) = &mut self.incidents else { return };
+        let (kind, says, about) = saying();
+        // What any host can do, a protocol may tell of its own servers.
+        if !incidents.iter().rev().take(8).any(|known| known.actor == actor && known.says == says) {
+            incidents.push(Incident { at, actor, kind, says, about });
         }
     }
 
@@ -130,17 +144,16 @@ impl Timeline {
 
     /// A moment for the timeline, or for a trace alone.
     fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
-        let who = self.plan.hosts[host.index()].name.clone();
-        let moment = NotableEvent { at, who, what, by: By::Host };
-        match (is_news, &self.moments) {
-            (true, _) => self.tell(moment),
-            (false, Some(moments)) => moments.borrow_mut().push(moment),
-            (false, None) => {}
+        self.trace(at, ActorId(host.0), || (IncidentKind::Change, what.clone(), Vec::new()));
+        if is_news {
+            let who = self.plan.hosts[host.index()].name.clone();
+            self.tell(NotableEvent { at, who, what, by: By::Host });
         }
     }
 
     /// What an operator or user has done, in words.
     pub(super) fn stepped(&mut self, at: SimTime, step: StepRef, what: String) {
+        self.trace(at, self.operator, || (IncidentKind::Step, what.clone(), Vec::new()));
         self.steps_told.insert(step, self.notable.len());
         self.tell(NotableEvent { at, who: "operator".into(), what, by: By::Step });
     }
@@ -148,11 +161,9 @@ impl Timeline {
     /// What came of a step, learnt later.
     pub(super) fn came_of(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.steps_told.get(&step) else { return };
+        let says = format!("of `{}`: {outcome}", self.notable[place].what);
+        self.trace(at, self.operator, || (IncidentKind::Step, says, Vec::new()));
         let told = &mut self.notable[place].what;
-        if let Some(moments) = &self.moments {
-            let (who, what) = ("operator".into(), format!("of `{told}`: {outcome}"));
-            moments.borrow_mut().push(NotableEvent { at, who, what, by: By::Step });
-        }
         if told.len() < STEP_TEXT_MAX {
             told.push_str("; ");
             told.push_str(outcome);
@@ -160,11 +171,8 @@ impl Timeline {
     }
 
     /// Every moment worth telling goes through here: into the timeline, from which summary, page, charts and
-    /// JSON have it, and into the trace.
+    /// JSON have it.
     fn tell(&mut self, moment: NotableEvent) {
-        if let Some(moments) = &self.moments {
-            moments.borrow_mut().push(moment.clone());
-        }
         // Steps are as many as the scenario has, and never left out.
         match moment.by == By::Step || self.notable.len() < NOTABLE_MAX + self.steps_told.len() {
             true => self.notable.push(moment),

@@ -4,12 +4,13 @@
 use super::director::Director;
 use super::judge::Judge;
 use super::measuring::Measuring;
+use super::narration::lookup_in_words;
 use super::probes::Probes;
 use super::timeline::Timeline;
-use crate::base::SimTime;
+use crate::base::{ActorId, SimTime};
 use crate::measure::ExpectationResult;
 use crate::protocols::protocols;
-use crate::scenario::{Audience, Ended, HostRef, Occurrence, Plan, View, Witness};
+use crate::scenario::{Audience, Ended, HostRef, Narrator, Occurrence, Plan, View, Witness};
 use crate::sim::{Happening, What, World};
 use std::sync::Arc;
 
@@ -20,6 +21,8 @@ const OVERLAPS_MAX: usize = 64;
 pub(super) struct Watch {
     plan: Arc<Plan>,
     witnesses: Vec<Box<dyn Witness>>,
+    /// Nobody, unless somebody traces.
+    pub(super) narrators: Vec<Box<dyn Narrator>>,
     pub(super) measuring: Measuring,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
@@ -35,6 +38,7 @@ impl Watch {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Watch {
         Watch {
             witnesses: witnesses(&plan),
+            narrators: Vec::new(),
             measuring: Measuring::new(plan.clone(), occurrences),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
@@ -63,6 +67,9 @@ impl Watch {
     ) {
         for happening in world.happenings.iter() {
             let (at, host) = (happening.at, HostRef(happening.host.0));
+            for saying in self.narrators.iter_mut().filter_map(|one| one.tell(&happening, world)) {
+                self.timeline.trace(at, ActorId(host.0), || saying);
+            }
             self.measuring.happened(&happening, |text| self.timeline.note(at, host, text));
             self.timeline.happened(&happening, &self.witnesses, world);
             self.hear(at, director, |witness, out| witness.happened(&happening, world, out));
@@ -125,6 +132,7 @@ impl Audience for Hearing<'_> {
 
     fn looked_up(&mut self, ended: &Ended<'_>) {
         self.measuring.looked_up(&ended.lookup);
+        self.timeline.trace(self.at, ActorId(ended.lookup.client), || lookup_in_words(ended));
         self.probes.looked_up(ended);
         self.judge.looked_up(ended);
     }

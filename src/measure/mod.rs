@@ -7,6 +7,7 @@ pub mod distribution;
 pub mod failures;
 pub mod faults;
 pub mod figures;
+mod incident;
 pub mod lookups;
 pub mod losses;
 pub mod merge;
@@ -16,8 +17,9 @@ pub mod sampled;
 pub mod sweep;
 mod watcher;
 
+pub use incident::{Incident, IncidentKind, PacketWords};
 pub use result::{
-    By, ExpectationResult, Expected, FaultSpan, Histogram, Measure, NotableEvent, Note, PacketsHit,
-    RunResult, Series, Verdict,
+    Breach, By, ExpectationResult, Expected, Explanation, FaultSpan, Histogram, Measure,
+    NotableEvent, Note, PacketsHit, Reason, RunResult, Series, Verdict,
 };
 pub use watcher::{Caption, Counts, Heading, Rank, Readings, Watcher};

@@ -47,6 +47,8 @@ pub struct RunResult {
     pub host_digests: Vec<(String, u64)>,
     /// What the scenario says without effect, or with another one than it seems.
     pub notes: Vec<Note>,
+    /// What led to its first failure, if somebody has asked.
+    pub why: Option<Explanation>,
 }
 
 /// Something in a scenario, or in a file it names, that is no mistake, but that who wrote it should know.
@@ -116,6 +118,42 @@ pub struct ExpectationResult {
     pub verdict: Verdict,
     /// What was seen, with figures; for a failure also when first.
     pub detail: String,
+    /// Of a failure: when and how it came about.
+    #[serde(skip)]
+    pub breach: Option<Breach>,
+}
+
+/// The moment at which something failed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Breach {
+    /// When it was broken first; of a goal its deadline, of a measure the end of the run.
+    pub at: SimTime,
+    /// The short name of the rule, `one-holder`; `None` for an expectation of the scenario.
+    pub rule: Option<String>,
+    /// What was so then. Hosts and objects are named as they are everywhere.
+    pub what: String,
+}
+
+/// What led to a failure.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Explanation {
+    /// The failure.
+    pub failure: ExpectationResult,
+    /// The three reasons that say most, the latest first.
+    pub brief: Vec<Reason>,
+    /// All of them, the latest first.
+    pub all: Vec<Reason>,
+}
+
+/// A link in a chain of causes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Reason {
+    /// When.
+    pub at: SimTime,
+    /// A host, `fault` or `operator`.
+    pub who: String,
+    /// What happened.
+    pub says: String,
 }
 
 /// A distribution in short: for a plain count, `n` is 1 and all figures are equal. Made from its
@@ -248,6 +286,22 @@ impl FaultSpan {
 }
 
 impl ExpectationResult {
+    /// A rule that was broken. `name` is what summaries call it, `rule` its short name.
+    pub fn broken(
+        name: impl Into<String>,
+        rule: &str,
+        at: SimTime,
+        what: String,
+    ) -> ExpectationResult {
+        ExpectationResult {
+            name: name.into(),
+            kind: Expected::Always,
+            verdict: Verdict::Fail,
+            detail: format!("broken at {at}: {what}"),
+            breach: Some(Breach { at, rule: Some(rule.into()), what }),
+        }
+    }
+
     /// What it says, as reports show it; see [`Expected::title`].
     pub fn title(&self) -> String {
         self.kind.title(&self.name)
@@ -255,6 +309,12 @@ impl ExpectationResult {
 }
 
 impl RunResult {
+    /// The failure that came first in time; of two at once the rule, which says more.
+    pub fn first_failure(&self) -> Option<&ExpectationResult> {
+        let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
+        failed.min_by_key(|one| one.breach.as_ref().map(|it| (it.at, it.rule.is_none())))
+    }
+
     /// Fail if one expectation failed, else not judged if one was not, else pass.
     pub fn verdict(&self) -> Verdict {
         self.expectations.iter().map(|e| e.verdict).max().unwrap_or(Verdict::Pass)

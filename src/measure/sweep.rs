@@ -458,7 +458,7 @@ pub(super) mod tests {
             max: v,
         };
         let (name, kind) = ("it holds".into(), Expected::Always);
-        let expectations = vec![ExpectationResult { name, kind, verdict, detail }];
+        let expectations = vec![ExpectationResult { name, kind, verdict, detail, breach: None }];
         let measures = vec![measure("time", seed as f64), measure(extra, 1.0)];
         let result = RunResult { seed, expectations, measures, ..RunResult::default() };
         Finished::Result(Box::new(result), Vec::new())
@@ -469,6 +469,7 @@ pub(super) mod tests {
         let run = |verdict| {
             let detail = String::new();
             let one = |name: &str, verdict| ExpectationResult {
+                breach: None,
                 name: name.into(),
                 kind: Expected::Always,
                 verdict,

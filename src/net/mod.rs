@@ -20,6 +20,7 @@ mod medium;
 mod network;
 mod outage;
 mod packet;
+mod postmark;
 mod routes;
 mod rules;
 mod stream;
@@ -31,6 +32,7 @@ pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
+pub use postmark::Postmark;
 pub use rules::{
     Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
 };

@@ -6,6 +6,7 @@ use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
 use super::packet::{Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets};
+use super::postmark::{Postmark, Postmarks};
 use super::routes::{Hop, Routes};
 use super::rules::{Rule, RuleCounters, RuleId, RuledPacket, Rules};
 use super::topology::{
@@ -72,6 +73,7 @@ pub struct Network {
     /// One channel for each fixed delay.
     channels: BTreeMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
+    postmarks: Postmarks,
     /// By host: packets that its dead interfaces stopped.
     missed: BTreeMap<ActorId, u64>,
     /// Whether a host may have several interfaces: none has while they come in the order of their hosts.
@@ -100,6 +102,7 @@ impl Network {
             outages: Outages::default(),
             channels: BTreeMap::new(),
             capture: None,
+            postmarks: Postmarks::default(),
             missed: BTreeMap::new(),
             multihomed: false,
             started: false,
@@ -301,12 +304,26 @@ impl Network {
         let here = interface.subnet.0;
         let subnet = &self.subnets[here as usize];
         let medium = subnet.medium;
+        let mut message = None;
+        if self.postmarks.is_on {
+            let to = self.interface_at(*header.destination.ip()).map(|to| self.interface(to).2);
+            message = Some(self.postmarks.sent(interface.host, to, *header, payload));
+        }
         if !interface.is_live() {
+            let lost = |message| Postmark::Lost {
+                message,
+                cause: DropCause::InterfaceDown,
+                missed_by: None,
+            };
+            self.postmarks.list.extend(message.map(lost));
             self.media[medium as usize].counters.drop_one(DropCause::InterfaceDown);
             self.miss(interface.host);
             return Ok(());
         }
         let index = self.packets.insert(header, payload, from);
+        if let Some(message) = message {
+            self.postmarks.put(index, message);
+        }
         let slot = self.packets.slot_mut(index);
         slot.medium = medium;
         slot.going = Going::Interface;
@@ -411,12 +428,21 @@ impl Network {
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        if !self.rules.any_alive(now) {
-            return true;
+        if self.rules.any_alive(now) {
+            let port = Some((self.packets.header(handle.0).destination.port(), true));
+            let between = RuledPacket::between(self.interfaces[slot.from.0 as usize], listener);
+            if self.rules.parts(&RuledPacket { port, ..between }, now) {
+                let (cause, missed_by) = (DropCause::Partition, Some(listener.host));
+                self.postmarks.mark(handle.0, |message| Postmark::Lost {
+                    message,
+                    cause,
+                    missed_by,
+                });
+                return false;
+            }
         }
-        let port = Some((self.packets.header(handle.0).destination.port(), true));
-        let between = RuledPacket::between(self.interfaces[slot.from.0 as usize], listener);
-        !self.rules.parts(&RuledPacket { port, ..between }, now)
+        self.mark_taken(handle, listener.host);
+        true
     }
 
     #[inline(always)]
@@ -506,6 +532,7 @@ impl Network {
                 let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
                 let (medium, other) = link.leaving(router);
                 let copy = self.packets.duplicate(index);
+                self.postmarks.copied(index, copy);
                 self.packets.slot_mut(copy).ttl -= 1;
                 let actor = self.routers[other.0 as usize].actor;
                 self.transmit(medium, copy, Going::Relay, other.0, actor, sched);
@@ -529,6 +556,7 @@ impl Network {
             let subnet = self.routers[router as usize].attached[i].0.0;
             if Some(subnet) != except {
                 let copy = self.packets.duplicate(index);
+                self.postmarks.copied(index, copy);
                 self.packets.slot_mut(copy).ttl -= 1;
                 self.broadcast(copy, subnet, Going::SubnetRelayed, sched);
             }
@@ -607,6 +635,7 @@ impl Network {
         if verdict.duplicate && may_duplicate {
             on.counters.duplicated += 1;
             let copy = self.packets.duplicate(index);
+            self.postmarks.copied(index, copy);
             self.transmit_with_care(medium, copy, actor, false, sched);
         }
     }
@@ -648,6 +677,7 @@ impl Network {
     }
 
     fn drop_packet(&mut self, index: u32, cause: DropCause) {
+        self.mark_lost(PacketHandle(index), cause);
         let medium = &mut self.media[self.packets.slot(index).medium as usize];
         medium.counters.drop_one(cause);
         if let (DropCause::MediumDown, FramePlace::Link { link, .. }) = (cause, medium.place) {
@@ -744,6 +774,27 @@ impl Network {
     /// Watches frames from now on, or no longer.
     pub fn set_capture(&mut self, capture: Option<Box<dyn Capture>>) -> Option<Box<dyn Capture>> {
         std::mem::replace(&mut self.capture, capture)
+    }
+
+    /// Follows messages from now on, or no longer.
+    pub fn follow(&mut self, on: bool) {
+        self.postmarks.turn(on);
+    }
+
+    /// What has happened to followed messages since this list was last emptied.
+    pub fn postmarks(&mut self) -> &mut Vec<Postmark> {
+        &mut self.postmarks.list
+    }
+
+    /// A host acts on a packet that was delivered.
+    #[inline]
+    pub fn mark_taken(&mut self, packet: PacketHandle, by: ActorId) {
+        self.postmarks.mark(packet.0, |message| Postmark::Taken { message, by });
+    }
+
+    /// Nobody will act on it.
+    pub fn mark_lost(&mut self, packet: PacketHandle, cause: DropCause) {
+        self.postmarks.mark(packet.0, |message| Postmark::Lost { message, cause, missed_by: None });
     }
 
     /// Counters of a link, forward and back.

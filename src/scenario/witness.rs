@@ -4,8 +4,8 @@
 
 use super::types::HostRef;
 use crate::base::SimTime;
-use crate::measure::ExpectationResult;
 use crate::measure::lookups::Lookup;
+use crate::measure::{ExpectationResult, IncidentKind};
 use crate::sim::{Happening, What, World};
 use crate::wire::NetbiosName;
 use std::any::Any;
@@ -49,6 +49,16 @@ pub trait Witness: Any {
         Vec::new()
     }
 }
+
+/// Puts the news of one protocol into words, as far as the timeline does not. It may be asked for a part of a
+/// run only.
+pub trait Narrator {
+    /// What there is to say of a happening.
+    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying>;
+}
+
+/// Of an [`Incident`](crate::measure::Incident) of a host: its kind, what it says, and what it is about.
+pub type Saying = (IncidentKind, String, Vec<String>);
 
 /// The end of a look-up.
 pub struct Ended<'a> {

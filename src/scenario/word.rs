@@ -10,11 +10,11 @@ use super::lower::Build;
 use super::plan::Plan;
 use super::setup::Setup;
 use super::step::Step;
-use super::witness::Witness;
+use super::witness::{Narrator, Witness};
 use super::workload::{Probe, Workload};
 use crate::measure::definition::Definition;
-use crate::measure::{Caption, Rank};
-use crate::measure::{Heading, Watcher};
+use crate::measure::{Caption, Heading, PacketWords, Rank, Watcher};
+use crate::net::PacketHeader;
 use crate::sim::LogEntry;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -94,6 +94,10 @@ pub struct Watching {
     pub events: fn() -> Vec<LogEntry>,
     /// What its witness judges every run by.
     pub rules: Option<Ruling>,
+    /// Who puts its news into words, while somebody traces.
+    pub narrator: fn(&Arc<Plan>) -> Option<Box<dyn Narrator>>,
+    /// One of its packets in words; `None` for that of another protocol.
+    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketWords>,
 }
 
 /// Rules that hold beside the expectations of a file: one that is broken fails the run.
@@ -117,6 +121,8 @@ impl Watching {
         charts: &[],
         events: Vec::new,
         rules: None,
+        narrator: |_| None,
+        packet: |_, _, _| None,
     };
 }
 

@@ -221,6 +221,11 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         id
     }
 
+    /// The sequence of the next event that this actor causes.
+    pub fn next_sequence(&self, actor: ActorId) -> u64 {
+        self.lanes[actor.0 as usize].next.sequence()
+    }
+
     /// How many events were dispatched.
     pub fn events_dispatched(&self) -> u64 {
         self.events

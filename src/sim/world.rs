@@ -16,8 +16,8 @@ use super::service::{Heard, HostNotice, Service};
 use super::sharing::JoinedBus;
 use crate::base::{ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams};
 use crate::net::{
-    Delivery, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader, StreamEvent,
-    StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
+    Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
+    StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
 };
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -373,7 +373,8 @@ impl World {
         let host = &mut self.hosts[h];
         match host.life {
             Life::Paused if host.parked.len() < PARKED_MAX => return host.parked.push(packet),
-            Life::Off | Life::Booting | Life::Paused => return self.net.release(packet),
+            Life::Paused => return self.lose(packet, DropCause::QueueFull),
+            Life::Off | Life::Booting => return self.lose(packet, DropCause::InterfaceDown),
             Life::On | Life::ShuttingDown => {}
         }
         let view = self.net.packet(packet);
@@ -384,7 +385,10 @@ impl World {
                 let asks = |slot| self.hand_over((h, slot), packet, sched, Service::datagram)?;
                 match slot.and_then(asks) {
                     Some(work) => self.submit(h, work, Queued { packet, slot }, sched),
-                    None => self.net.release(packet),
+                    None => {
+                        self.net.mark_taken(packet, ActorId(h as u32));
+                        self.net.release(packet);
+                    }
                 }
             }
             Transport::Tcp(segment) => {
@@ -393,6 +397,7 @@ impl World {
                 let host = &self.hosts[h];
                 let turns_away = |service: &dyn Service| service.refuses(port, at, host);
                 if host.sockets.is_none() || opens && host.services().any(turns_away) {
+                    self.net.mark_taken(packet, ActorId(h as u32));
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
@@ -401,6 +406,12 @@ impl World {
             }
         }
         self.rearm(h, sched);
+    }
+
+    /// A packet has reached its host in vain.
+    fn lose(&mut self, packet: PacketHandle, cause: DropCause) {
+        self.net.mark_lost(packet, cause);
+        self.net.release(packet);
     }
 
     /// A host that takes no stream answers a segment as TCP does when nobody listens.
@@ -492,7 +503,7 @@ impl World {
             return self.serve(h, queued, sched);
         };
         if let Err(Queued { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
-            self.net.release(packet);
+            self.lose(packet, DropCause::QueueFull);
             return self.tell(h, What::QueueFull, sched);
         }
         self.start_work(h, sched);
@@ -517,6 +528,7 @@ impl World {
 
     /// The processor has time for a packet.
     fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
+        self.net.mark_taken(packet, ActorId(h as u32));
         if let Some(slot) = slot {
             self.hand_over((h, slot), packet, sched, Service::served);
         } else if let Some(sockets) = &mut self.hosts[h].sockets {
@@ -540,6 +552,7 @@ impl World {
             of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
         };
         for queued in hardware.cpu.take_out(falls) {
+            self.net.mark_lost(queued.packet, DropCause::InterfaceDown);
             self.net.release(queued.packet);
         }
         if !hardware.cpu.is_busy() {

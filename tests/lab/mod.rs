@@ -137,7 +137,8 @@ pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
             seen.push(Seen { at: event.time.as_secs_f64(), on: line.target.to_string(), kind });
         }
     };
-    let options = RunOptions { seed: Some(seed), trace: Some(&mut keep), ..RunOptions::default() };
+    let options =
+        RunOptions { seed: Some(seed), tracers: vec![&mut keep], ..RunOptions::default() };
     explore::run("laboratory", &plan(text), options).expect("a world");
     seen
 }

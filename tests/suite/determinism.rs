@@ -95,7 +95,7 @@ fn watching_changes_nothing() {
             until: Some(until),
             without: None,
             capture: Some(Box::new(Counting(frames.clone()))),
-            trace: Some(&mut count),
+            tracers: vec![&mut count],
             progress: Some(&mut progress),
             ..RunOptions::default()
         };
@@ -127,7 +127,7 @@ fn recorded(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunTrace {
     let options = RunOptions {
         seed: Some(seed),
         until: Some(until),
-        trace: Some(&mut keep),
+        tracers: vec![&mut keep],
         ..RunOptions::default()
     };
     run("laboratory", plan, options).expect("a world");

@@ -188,8 +188,9 @@ fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
     let path = Path::new("scenarios/basics/roaming.toml");
     let plan = Arc::new(load_file(path, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}")));
     let mut said = Vec::new();
-    let mut keep = |line: &TraceLine<'_>| said.extend(line.moments.iter().map(|m| m.what.clone()));
-    let options = RunOptions { trace: Some(&mut keep), ..RunOptions::default() };
+    let mut keep =
+        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
+    let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
     let traced = explore::run("roaming", &plan, options).expect("a world");
     let plain = explore::run("roaming", &plan, RunOptions::default()).expect("a world");
     assert_eq!(traced.digest, plain.digest);

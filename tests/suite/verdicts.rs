@@ -271,8 +271,9 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
                  lasts = \"5min\"\npower_cut = \"one of files\"\n";
     let text = format!("{OFFICE}{again}");
     let mut said = Vec::new();
-    let mut keep = |line: &TraceLine<'_>| said.extend(line.moments.iter().map(|m| m.what.clone()));
-    let options = RunOptions { trace: Some(&mut keep), ..RunOptions::default() };
+    let mut keep =
+        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
+    let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
     let result = explore::run("office", &lab::plan(&text), options).expect("a world");
     for moment in ["again (files): begins", "again (files): over"] {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");

@@ -59,6 +59,7 @@ pub static BROWSERS: Protocol = Protocol {
             apply_to: |plan| plan.browsers().next().is_some(),
             breaches: &watch::BREACHES,
         }),
+        ..Watching::NOTHING
     },
     ..Protocol::NOTHING
 };

@@ -12,7 +12,7 @@ use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, Tw
 use super::plan::Whereabouts;
 use super::telling::{electorate_in_words, outcome_in_words, role_in_words};
 use crate::base::{SimDuration, SimTime};
-use crate::measure::{ExpectationResult, Expected, Verdict};
+use crate::measure::ExpectationResult;
 use crate::net::InterfaceId;
 use crate::scenario::{Audience, ExpectKind, HostRef, Plan, Witness};
 use crate::sim::{Happening, What, World};
@@ -49,7 +49,7 @@ pub(super) struct MasterWitness {
     /// Those who stayed: they count once.
     stayed: BTreeSet<[BrowserId; 2]>,
     /// The first breach that the scenario does not expect.
-    broken: Option<String>,
+    broken: Option<ExpectationResult>,
 }
 
 impl Witness for MasterWitness {
@@ -71,13 +71,7 @@ impl Witness for MasterWitness {
 
     fn end(&mut self, at: SimTime, _: &World, out: &mut dyn Audience) -> Vec<ExpectationResult> {
         self.judge(at, out);
-        let (name, kind, verdict) = (TITLE.into(), Expected::Always, Verdict::Fail);
-        Vec::from_iter(self.broken.take().map(|detail| ExpectationResult {
-            name,
-            kind,
-            verdict,
-            detail,
-        }))
+        Vec::from_iter(self.broken.take())
     }
 
     fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
@@ -161,10 +155,11 @@ impl MasterWitness {
                 self.plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
             let mut staged = wanted.flat_map(|expect| expect.condition.facts.of());
             if !staged.any(|SeveralMasters(place)| place.has(there)) {
-                self.broken.get_or_insert(format!(
-                    "broken at {at}: {one} and {other} are both master of {of}, though one has announced \
+                let what = format!(
+                    "{one} and {other} are both master of {of}, though one has announced \
                      itself to the other and no election is going on"
-                ));
+                );
+                self.broken.get_or_insert(ExpectationResult::broken(TITLE, "one-master", at, what));
             }
         }
     }

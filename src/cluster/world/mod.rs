@@ -53,6 +53,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
             apply_to: |plan| !plan.clusters().is_empty(),
             breaches: &measures::BREACHES,
         }),
+        ..Watching::NOTHING
     },
     other_words: &[
         (&["owner"], &["group_owner"]),

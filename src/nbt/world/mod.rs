@@ -42,6 +42,7 @@ pub static NBT: Protocol = Protocol {
         charts: &[],
         events: || EVENTS.to_vec(),
         rules: None,
+        ..Watching::NOTHING
     },
     ..Protocol::NOTHING
 };

@@ -36,6 +36,7 @@ pub(crate) static WINS: Protocol = Protocol {
         charts: &[("queue", "Queue length", "requests waiting")],
         events: news::events,
         rules: None,
+        ..Watching::NOTHING
     },
     ..Protocol::NOTHING
 };

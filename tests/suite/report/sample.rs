@@ -26,6 +26,7 @@ impl Dice {
 pub fn failover() -> RunResult {
     let mut dice = Dice(7);
     RunResult {
+        why: None,
         labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
         title: "WINS primary failover".into(),
@@ -57,6 +58,7 @@ pub fn failover() -> RunResult {
 
 fn expectations() -> Vec<ExpectationResult> {
     let one = |name: &str, verdict, detail: &str| ExpectationResult {
+        breach: None,
         name: name.into(),
         kind: Expected::Always,
         verdict,

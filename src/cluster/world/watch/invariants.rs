@@ -9,7 +9,7 @@
 //! long nothing but the reservations of its disks keeps it from what it owned, which `one-writer` judges.
 //! What it still runs after that time is a breach.
 
-use super::look::{Breach, ClusterLook, Scene, learns};
+use super::look::{BrokenRule, ClusterLook, Scene, learns};
 use super::oracles::Oracles;
 use super::words::overwrites;
 use crate::base::SimTime;
@@ -29,7 +29,7 @@ const UPDATES_MAX: usize = 4096;
 /// The invariants of one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Invariants {
-    pub breaches: Vec<Breach>,
+    pub breaches: Vec<BrokenRule>,
     updates: BTreeMap<u64, u64>,
     last_applied: BTreeMap<NodeId, u64>,
     /// The changes that were confirmed while some node was down, so that they are in the quorum log. While
@@ -209,7 +209,7 @@ impl Invariants {
                 let [other, owner] = [other, owner].map(|node| look.node(node));
                 let detail = format!("{other} still runs {name}, which {owner} owns");
                 let quirk = self.dispute(&plan.config.profile);
-                scene.found.push(Breach { at: until, name: rule::ONE_OWNER, quirk, detail });
+                scene.found.push(BrokenRule { at: until, name: rule::ONE_OWNER, quirk, detail });
             }
         }
     }

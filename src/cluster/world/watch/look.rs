@@ -53,7 +53,7 @@ pub(super) trait ClusterLook {
 
 /// An invariant was broken.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Breach {
+pub struct BrokenRule {
     /// When.
     pub at: SimTime,
     /// Its name.
@@ -64,7 +64,7 @@ pub struct Breach {
     pub detail: String,
 }
 
-impl Breach {
+impl BrokenRule {
     /// What was broken when, and by whom.
     pub fn text(&self) -> String {
         format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
@@ -77,7 +77,7 @@ pub(super) struct Scene<'a> {
     pub node: NodeId,
     pub plan: &'a ClusterPlan,
     pub look: &'a dyn ClusterLook,
-    pub found: Vec<Breach>,
+    pub found: Vec<BrokenRule>,
 }
 
 impl<'a> Scene<'a> {
@@ -87,7 +87,7 @@ impl<'a> Scene<'a> {
 
     /// A rule is broken now; `quirk` is the article that explains it.
     pub fn broken(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
-        self.found.push(Breach { at: self.at, name, quirk, detail });
+        self.found.push(BrokenRule { at: self.at, name, quirk, detail });
     }
 
     /// The node breaks it by this deed.

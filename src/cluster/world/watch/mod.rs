@@ -14,7 +14,7 @@ use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::plan::ClusterPlan;
 use invariants::Invariants;
 use keys::Keys;
-use look::{Breach, ClusterLook, Outside};
+use look::{BrokenRule, ClusterLook, Outside};
 use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
@@ -24,7 +24,7 @@ use crate::cluster::world::ClusterWorld;
 use crate::cluster::world::measures::{OfCluster, nodes_of};
 use crate::cluster::world::now::{group_online, is_wanted, name_of, resource};
 use crate::cluster::{ClusterError, GroupId, NodeId, ResourceId, ResourceState, Sighting};
-use crate::measure::{ExpectationResult, Expected, Verdict};
+use crate::measure::ExpectationResult;
 use crate::scenario::{Audience, HostRef, Plan, Witness};
 use crate::sim::shared::Violation;
 use crate::sim::{Happening, What, World};
@@ -176,9 +176,8 @@ impl ClusterWatch {
                     continue;
                 }
                 let quirk = breach.quirk.map_or(String::new(), |quirk| format!(" ({quirk})"));
-                let detail = format!("broken at {}: {}{quirk}", breach.at, breach.detail);
-                let (kind, verdict) = (Expected::Always, Verdict::Fail);
-                results.push(ExpectationResult { name, kind, verdict, detail });
+                let what = format!("{}{quirk}", breach.detail);
+                results.push(ExpectationResult::broken(name, breach.name, breach.at, what));
             }
         }
         results
@@ -219,7 +218,7 @@ impl SiteWatch {
     }
 
     /// Rules that were broken within a stretch.
-    pub fn breaches(&self, (from, until): (SimTime, SimTime)) -> impl Iterator<Item = &Breach> {
+    pub fn breaches(&self, (from, until): (SimTime, SimTime)) -> impl Iterator<Item = &BrokenRule> {
         let all = self.invariants.breaches.iter();
         all.filter(move |breach| breach.at >= from && breach.at <= until)
     }

@@ -4,7 +4,7 @@
 //! quorum, by what the cluster services tell of their bytes. A write that was begun may be on the disk or
 //! not until its end is told; an end that nobody lived to tell leaves it open for ever.
 
-use super::look::{Breach, ClusterLook, Scene};
+use super::look::{BrokenRule, ClusterLook, Scene};
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::checkpoint::RETRY;
 use crate::cluster::world::measures::rule;
@@ -101,7 +101,7 @@ impl Oracles {
         for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
             let (node, key) = (look.node(node), look.key(node, key));
             let detail = format!("{node} has not saved {key}, which has changed");
-            scene.found.push(Breach { at, name: rule::CHANGES_ARE_SAVED, quirk: None, detail });
+            scene.found.push(BrokenRule { at, name: rule::CHANGES_ARE_SAVED, quirk: None, detail });
         }
     }
 
@@ -304,19 +304,19 @@ impl Oracles {
     }
 
     /// The run is over: what was deleted is gone. `holder` holds the quorum.
-    pub fn end(at: SimTime, holder: NodeId, look: &dyn ClusterLook, out: &mut Vec<Breach>) {
+    pub fn end(at: SimTime, holder: NodeId, look: &dyn ClusterLook, out: &mut Vec<BrokenRule>) {
         let (known, listed) = (look.resources(holder), look.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
             let detail = format!(
                 "checkpoint {} of a resource that was deleted is still listed",
                 left.number
             );
-            out.push(Breach { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+            out.push(BrokenRule { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
         let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
         if let Some(file) = look.files().unwrap_or_default().iter().find(|file| !is_listed(file)) {
             let detail = format!("{file} belongs to no checkpoint");
-            out.push(Breach { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+            out.push(BrokenRule { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
     }
 }

@@ -1,0 +1,51 @@
+//! The options that choose one run: the same for every command that is about one.
+
+use super::exit::{Exit, refused, tell};
+use crate::scenario::{Plan, SMALL, load_file};
+use clap::Args;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+#[derive(Args, Debug)]
+pub(super) struct ChosenRun {
+    /// The scenario file.
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// The seed; the scenario's own, or 1, if not given.
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
+    /// Set a value of the file: `host.wins-a.wins.pull_interval=15min`.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// Run the small size that the scenario names for itself.
+    #[arg(long)]
+    small: bool,
+}
+
+impl ChosenRun {
+    /// Its plan; notes and mistakes are told.
+    pub fn load(&self) -> Result<Arc<Plan>, Exit> {
+        if let (Some(seed), Some(set)) = (self.seed, sets_seed(&self.set)) {
+            return Err(mistake!("--seed {seed} --set {set}: leave out one of them"));
+        }
+        let plan = load_file(&self.file, &self.overrides()).map_err(refused)?;
+        tell(&plan.notes);
+        Ok(Arc::new(plan))
+    }
+
+    /// The scenario as the command line names it.
+    pub fn name(&self) -> String {
+        self.file.display().to_string()
+    }
+
+    /// What is set, the small size first: single values count after it.
+    pub fn overrides(&self) -> Vec<String> {
+        let small = self.small.then(|| SMALL.to_string());
+        small.into_iter().chain(self.set.iter().cloned()).collect()
+    }
+}
+
+/// The override that gives the scenario its seed.
+pub(super) fn sets_seed(overrides: &[String]) -> Option<&String> {
+    overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
+}

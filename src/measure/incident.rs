@@ -1,0 +1,55 @@
+//! What happened in a run, in words: for traces, message diagrams and the question why.
+
+use crate::base::{ActorId, SimTime};
+use serde::Serialize;
+
+/// Something that happened.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Incident {
+    /// When.
+    pub at: SimTime,
+    /// Who did it: a host, a fault or the operator.
+    pub actor: ActorId,
+    /// Of what kind it is.
+    pub kind: IncidentKind,
+    /// Of a host what goes behind its name, `turns to the server wins-b`; of others a whole sentence.
+    pub says: String,
+    /// The objects that it is about, as they are displayed: names, addresses, keys, groups. Of a fault: its
+    /// victims.
+    pub about: Vec<String>,
+}
+
+/// Kinds of incidents.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum IncidentKind {
+    /// What a machine does all day.
+    Routine,
+    /// A host or a service starts or ends.
+    Life,
+    /// A machine changes what it holds or is.
+    Change,
+    /// A machine settles a conflict, gives up or loses something.
+    Decision,
+    /// An operator's step, or what came of it.
+    Step,
+    /// A fault begins.
+    Fault,
+    /// It is over.
+    Heal,
+}
+
+/// A packet in words.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct PacketWords {
+    /// Up to four words, for an arrow.
+    pub label: String,
+    /// A noun phrase with the values that matter: `a query for FILES<20>`.
+    pub says: String,
+    /// The objects that it is about, as in an [`Incident`].
+    pub about: Vec<String>,
+    /// The same for a request, its repetitions and its answer.
+    pub transaction: Option<u64>,
+    /// Whether it only keeps something alive: a heartbeat, a bare acknowledgement.
+    pub is_routine: bool,
+}
