@@ -4,6 +4,7 @@
 
 mod bytes;
 mod digest;
+mod fork;
 mod machine;
 mod prefetch;
 mod profile;
@@ -16,6 +17,7 @@ mod visible;
 
 pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
+pub use fork::{Fork, FreshChance};
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::prefetch;
 pub(crate) use profile::profile;

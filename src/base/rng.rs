@@ -5,6 +5,7 @@
 //! Every draw has an address: (path, ordinal). Decisions use integers and ratios, never floats.
 
 use super::digest::hash_path;
+use super::fork::forked;
 use super::time::SimDuration;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -135,7 +136,7 @@ impl Stream {
     /// The next 64 random bits.
     pub fn next_u64(&mut self) -> u64 {
         self.ordinal += 1;
-        self.rng.next_u64()
+        forked(self.rng.next_u64())
     }
 
     /// A number below `bound` (zero when `bound` is zero), without bias.

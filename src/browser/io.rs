@@ -86,8 +86,8 @@ pub enum BrowserObservation {
     Election(ElectionCause),
     /// It calls for one in this other domain, whose master does not answer a user.
     ForeignElection(NetbiosName),
-    /// Nobody has outvoted it. It is master once it has the names.
-    ElectionWon,
+    /// An election takes a turn for it.
+    Contest(ElectionTurn),
     /// These names are new in a list (true), or gone.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
     /// It has fetched the lists of this browser, or has failed to.
@@ -178,4 +178,28 @@ pub enum BrowseFailure {
     /// The host starts, stops or moves, or has too many requests in hand.
     #[error("the host's network is not ready")]
     NotReady,
+}
+
+/// What an election brings for one browser.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ElectionTurn {
+    /// It takes itself for better than this rival, by this, and stands.
+    Outranks(NetbiosName, ElectionGround),
+    /// It takes the rival for better, and is out.
+    Outranked(NetbiosName, ElectionGround),
+    /// It has sent all the frames that it may, and a rival goes on.
+    GivesUp,
+    /// Nobody has outvoted it. It is master once it has the names.
+    Won,
+}
+
+/// The first thing in which two candidates differ (MS-BRWS 3.3.5.8).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ElectionGround {
+    /// Its own criteria, and the rival's.
+    Criteria(u32, u32),
+    /// Milliseconds since its own start, and since the rival's.
+    Uptime(u32, u32),
+    /// The name.
+    Name,
 }

@@ -26,7 +26,7 @@ pub mod world;
 pub use host::BrowserHost;
 pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
-    ElectionCause, ListKind,
+    ElectionCause, ElectionGround, ElectionTurn, ListKind,
 };
 pub use list::{BrowseEntry, BrowseList, KnownFrom};
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};

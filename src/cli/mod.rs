@@ -22,8 +22,10 @@ mod capture;
 mod chart;
 mod check;
 mod chosen;
+mod diff;
 mod exit;
 mod explain;
+mod failed;
 mod files;
 mod measures;
 mod pull;
@@ -38,6 +40,8 @@ mod signals;
 mod status;
 mod sweep;
 mod trace;
+mod when;
+mod why;
 
 use crate::base::visible;
 use clap::{Parser, Subcommand};
@@ -68,6 +72,12 @@ enum Command {
     Sweep(sweep::SweepArguments),
     /// Put folders of sweeps and runs together, in one table and one set of charts.
     Chart(chart::ChartArguments),
+    /// Say what led to the failure of a run.
+    Why(why::WhyArguments),
+    /// Show where a failing run parts from the nearest one that passes.
+    Diff(diff::DiffArguments),
+    /// Find the moment from which on a failure was certain.
+    When(when::WhenArguments),
     /// Find every mistake in scenario files; nothing runs.
     Check(check::CheckArguments),
     /// Show the expanded plan of a scenario; nothing runs.
@@ -113,6 +123,9 @@ pub fn main() -> ExitCode {
         Command::Run(arguments) => run::main(&arguments),
         Command::Sweep(arguments) => sweep::main(&arguments),
         Command::Chart(arguments) => chart::main(&arguments),
+        Command::Why(arguments) => why::main(&arguments),
+        Command::Diff(arguments) => diff::main(&arguments),
+        Command::When(arguments) => when::main(&arguments),
         Command::Check(arguments) => check::main(&arguments),
         Command::Explain(arguments) => explain::main(&arguments),
         Command::Measures(arguments) => measures::main(&arguments),

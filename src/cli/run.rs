@@ -7,7 +7,7 @@ use super::files::apart_from;
 use super::signals::Signals;
 use super::trace::TraceFile;
 use crate::base::SimTime;
-use crate::explore::{RunOptions, TraceLine, exports, first_difference, run};
+use crate::explore::{Inquest, RunOptions, TraceLine, exports, first_difference, run};
 use crate::measure::RunResult;
 use crate::report::{self, Extras, Folder};
 use crate::scenario::{HostRef, Plan, parse_moment};
@@ -81,11 +81,11 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let options = RunOptions {
         seed: arguments.chosen.seed,
         until,
-        without: None,
         capture: capture.as_ref().map(CaptureFile::tap),
         tracers: line.iter_mut().map(|line| line as _).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
+        ..RunOptions::default()
     };
     let mut result = run(&name, &plan, options).map_err(|e| fault(&e))?;
     result.overrides = arguments.chosen.overrides();
@@ -93,6 +93,11 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let pending = [capture.map(CaptureFile::finish), trace.map(TraceFile::finish)];
     let wall_s = Some(started.elapsed().as_secs_f64());
 
+    let stopped = || signals.received().is_some();
+    let case =
+        result.first_failure().and_then(|failure| Inquest::new(&plan, &result, failure, &stopped));
+    // Who does not want to wait for the cause still gets the result.
+    result.why = case.and_then(|case| case.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().flatten().collect::<Result<_, _>>()?;
         folder.replace(&[report::render_all(&result, wall_s), exported].concat(), pending)

@@ -517,6 +517,15 @@ pub enum Sighting {
     },
     /// The members as this node now sees them.
     Members(NodeSet),
+    /// These members have been silent for too long.
+    Silent(NodeSet),
+    /// This node is the locker after a regroup, and every member has reported to it.
+    Repairs {
+        /// The highest number of an update that one has.
+        newest: u64,
+        /// The lowest.
+        oldest: u64,
+    },
     /// A regroup has begun.
     RegroupBegan,
     /// Global update number `sequence` was applied here; `digest` is that of its bytes.

@@ -5,7 +5,7 @@
 //! does of itself (its next look-up, its next outage) is an event of that host, drawn from its own stream.
 
 use super::timeline::Timeline;
-use crate::base::{ActorId, Event, ManyStreams, Scheduler, SimTime, Streams};
+use crate::base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
 use crate::measure::IncidentKind;
 use crate::scenario::{
     Boot, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef, WorkloadRef,
@@ -25,6 +25,7 @@ pub(super) struct Director {
     chances: Vec<ManyStreams>,
     /// What has no effect in this run.
     pub(super) without: Option<EntryRef>,
+    pub(super) skipped: Vec<usize>,
 }
 
 impl Director {
@@ -45,19 +46,28 @@ impl Director {
             })
             .collect();
         let lasting = Lasting::new(places, streams);
-        Director { streams, lasting, occurrences, chances, without: None, plan }
+        Director {
+            streams,
+            lasting,
+            occurrences,
+            chances,
+            without: None,
+            skipped: Vec::new(),
+            plan,
+        }
     }
 
     /// Schedules everything that is known before the run: boots, faults, steps, first look-ups. Each event
     /// belongs to the actor that causes it.
-    pub(super) fn schedule(&mut self, sched: &mut Kernel) {
+    pub(super) fn schedule(&mut self, sched: &mut Kernel, fork: Fork) {
         let (plan, places) = (self.plan.clone(), &self.lasting.places);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             if let Boot::Between { low, high } = host.boot {
                 let mut stream = self.streams.stream(&format!("host/{}/first-boot", host.name));
                 sched.set_lane(actor);
-                sched.schedule(SimTime(stream.between(low.0, high.0)), actor, kind::BOOT);
+                let at = fork.ahead(&mut stream, |stream| SimTime(stream.between(low.0, high.0)));
+                sched.schedule(at, actor, kind::BOOT);
             }
         }
         for (index, occurrence) in self.occurrences.iter().enumerate() {
@@ -79,7 +89,8 @@ impl Director {
         for (index, workload) in plan.workloads.iter().enumerate() {
             sched.set_lane(places.workload_actors[index]);
             for (place, host) in workload.what.hosts.iter().enumerate() {
-                let at = self.chances[index].draw(place, &workload.what.first);
+                let at = self.chances[index]
+                    .draw(place, |stream| fork.ahead(stream, &workload.what.first));
                 let works = workload.what.work.is_some();
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);
@@ -151,6 +162,11 @@ impl Director {
 
     /// Whether an event is to have no effect in this run.
     pub(super) fn leaves_out(&self, event: Event) -> bool {
+        let index = (event.payload & kind::INDEX) as usize;
+        if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()
+        {
+            return true;
+        }
         let Some(without) = self.without else { return false };
         self.entry_of(event).is_some_and(|entry| [entry, self.plan.whole(entry)].contains(&without))
     }

@@ -3,7 +3,7 @@
 //! Each fault draws from streams of its own (`fault/LABEL/...`), so adding one leaves the others as they
 //! were. What is decided here is also what the charts shade and the expectations refer to.
 
-use crate::base::{SimDuration, SimTime, Stream, Streams};
+use crate::base::{Fork, SimDuration, SimTime, Stream, Streams};
 use crate::scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
 /// Occurrences of one fault at most; a schedule with more is cut off there. A fault every second of a
@@ -11,14 +11,17 @@ use crate::scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Pe
 const OCCURRENCES_MAX: usize = 100_000;
 
 /// All occurrences of a run, by begin.
-pub(super) fn occurrences(plan: &Plan, streams: Streams) -> Vec<Occurrence> {
+pub(super) fn occurrences(plan: &Plan, streams: Streams, fork: Fork) -> Vec<Occurrence> {
     let mut all = Vec::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
-        for from in begins(fault, plan.duration, &mut when) {
-            let until = fault.length().map(|range| from + lasts.duration(range.low, range.high));
+        for from in begins(fault, plan.duration, &mut when, fork) {
+            let until = fault.length().map(|range| {
+                fork.ahead(&mut lasts, |lasts| from + lasts.duration(range.low, range.high))
+            });
+            let _fresh = fork.take(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
             let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
             all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
@@ -29,18 +32,27 @@ pub(super) fn occurrences(plan: &Plan, streams: Streams) -> Vec<Occurrence> {
     all
 }
 
-fn begins(fault: &FaultPlan, duration: SimDuration, stream: &mut Stream) -> Vec<SimTime> {
+fn begins(
+    fault: &FaultPlan,
+    duration: SimDuration,
+    stream: &mut Stream,
+    fork: Fork,
+) -> Vec<SimTime> {
     let end = SimTime::ZERO + duration;
     match fault.schedule {
         FaultSchedule::At(at) => vec![at],
-        FaultSchedule::Between(low, high) => vec![SimTime(stream.between(low.0, high.0))],
+        FaultSchedule::Between(low, high) => {
+            vec![fork.ahead(stream, |stream| SimTime(stream.between(low.0, high.0)))]
+        }
         FaultSchedule::Every { first, every, until } => {
             let mut times = Vec::new();
             let mut at = first;
             while at < until.min(end) && times.len() < OCCURRENCES_MAX {
                 times.push(at);
                 // A gap of zero would never get anywhere.
-                at += stream.duration(every.low, every.high).max(SimDuration(1));
+                at = fork.ahead(stream, |stream| {
+                    at + stream.duration(every.low, every.high).max(SimDuration(1))
+                });
             }
             times
         }

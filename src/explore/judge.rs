@@ -1,6 +1,7 @@
 //! Judging a run: each expectation's condition is followed while the run goes and judged at its end.
 
 use super::faults::{stretches_of, times_of};
+use super::narration::lookup_in_words;
 use super::signal::{Judged, Mode, Signal, Truth};
 use super::tallies::{
     CountedLookups, count, judge_measure, judge_stretches, judge_tallies, less_silence,
@@ -38,6 +39,8 @@ struct Expectation {
     good: usize,
     /// Of a goal after a step that was made: its clock starts once all this has come.
     awaits: Vec<Gone>,
+    /// Look-ups that may turn out to have broken it, in words: the first ones, and the latest.
+    telling: Vec<(SimTime, String)>,
 }
 
 /// Follows the expectations of a run.
@@ -87,15 +90,23 @@ impl Judge {
     /// Takes the end of a look-up.
     pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
-        for Expectation { plan, follow, .. } in &mut self.expectations {
-            match (follow, &plan.condition.how) {
+        for Expectation { plan, follow, telling, .. } in &mut self.expectations {
+            let may_break = match (follow, &plan.condition.how) {
                 (Follow::Tally(stretches, counted), How::Tally(tally)) => {
-                    count(tally, (host, at), ended.lookup.answer, stretches, counted);
+                    count(tally, (host, at), ended.lookup.answer, stretches, counted)
                 }
                 (Follow::Signal(signal), How::Lookup(speaks)) => {
                     speaks(ended).into_iter().for_each(|good| signal.pulse(at, good));
+                    signal.may_name(at)
                 }
-                _ => {}
+                _ => false,
+            };
+            if may_break && telling.last().is_none_or(|last| last.0 < at) {
+                telling.truncate(LOOKS_MAX);
+                telling.push((
+                    at,
+                    format!("{} {}", self.plan.name_of(host), lookup_in_words(ended).1),
+                ));
             }
         }
     }
@@ -300,7 +311,15 @@ fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> 
         How::Level(_) | How::Each(_) => Follow::Signal(Signal::level(mode, stretches)),
     };
     let members = vec![false; if let How::Each(each) = how { each.hosts.len() } else { 0 }];
-    Expectation { plan: expect.clone(), mode, follow, members, good: 0, awaits: Vec::new() }
+    Expectation {
+        plan: expect.clone(),
+        mode,
+        follow,
+        members,
+        good: 0,
+        awaits: Vec::new(),
+        telling: Vec::new(),
+    }
 }
 
 impl Expectation {
@@ -360,7 +379,12 @@ impl Expectation {
             }
             _ => (None, None),
         };
-        Breach { at: at.unwrap_or(end), rule: None, what: found.flatten().unwrap_or(detail.into()) }
+        let lookup = self.telling.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
+        Breach {
+            at: at.unwrap_or(end),
+            rule: None,
+            what: found.flatten().or(lookup).unwrap_or(detail.into()),
+        }
     }
 
     /// The last moment that counts.

@@ -6,7 +6,7 @@ use super::faults::occurrences;
 use super::narration::narrators;
 use super::tracer::{TraceLine, Tracer};
 use super::watch::Watch;
-use crate::base::{ActorId, Event, SimDuration, SimTime, Streams};
+use crate::base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
 use crate::measure::{Readings, RunResult};
 use crate::net::{Capture, Postmark};
 use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
@@ -25,6 +25,10 @@ pub struct RunOptions<'a> {
     /// A fault, step or workload that has no effect in this run, or an entry that stands for several. Its
     /// moments stay, and so does what chance brings to everything else: only what follows from it is missing.
     pub without: Option<EntryRef>,
+    /// Likewise single occurrences of faults, by their places in [`RunResult::faults`], ascending.
+    pub skipped: Vec<usize>,
+    /// From where on chance is not that of the seed.
+    pub fork: Fork,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Are shown dispatched events in words.
@@ -136,14 +140,17 @@ fn run_observed<O: Observer>(
 ) -> Result<(RunResult, O), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
     let streams = Streams::new(seed);
+    let fork = options.fork;
+    let mut fresh = fork.take(SimTime::ZERO);
     let Built { mut kernel, mut world, places, actor_names } = build(plan, streams)?;
-    let occurrences = occurrences(plan, streams);
+    let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
     let mut watch = Watch::new(plan.clone(), &occurrences);
     watch.timeline.operator = places.operator;
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
-    director.schedule(&mut kernel);
+    director.skipped = options.skipped;
+    director.schedule(&mut kernel, fork);
     watch.judging(&world, |judge, view| judge.begin(view));
     let mut running = Running { world, director, watch };
     let faults: Vec<_> =
@@ -157,7 +164,8 @@ fn run_observed<O: Observer>(
     };
     let mut at = SimTime::ZERO;
     while at < end {
-        at = (at + step).min(end);
+        fresh = fresh.or_else(|| fork.take(at));
+        at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
             kernel.run_observed(at, &mut running, &mut observer);
         } else {

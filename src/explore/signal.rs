@@ -40,6 +40,17 @@ pub(super) struct Pulses {
     pub last: Option<SimTime>,
 }
 
+impl Pulses {
+    /// When the pulse was by which they fail, if they do.
+    fn breaking(&self, mode: Mode) -> Option<SimTime> {
+        match mode {
+            Mode::Always => self.first_bad,
+            Mode::Never => self.first_good,
+            Mode::Reach | Mode::Goal { .. } => self.last_bad,
+        }
+    }
+}
+
 /// A condition, when it must hold, and what was seen.
 #[derive(Clone, Debug)]
 pub(super) struct Signal {
@@ -173,6 +184,12 @@ impl Signal {
         self.stretches = vec![stretch];
     }
 
+    /// Whether a verdict may name the pulse of this moment as that which broke it.
+    pub(super) fn may_name(&self, now: SimTime) -> bool {
+        let Truth::Pulses(pulses) = &self.truth else { return false };
+        pulses.iter().any(|pulses| pulses.breaking(self.mode) == Some(now))
+    }
+
     /// One pulse.
     pub(super) fn pulse(&mut self, now: SimTime, good: bool) {
         let stays = match self.mode {
@@ -264,9 +281,7 @@ impl Signal {
             (Truth::Level(changes), _) => {
                 held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
             }
-            (Truth::Pulses(pulses), Mode::Always) => pulses[i].first_bad,
-            (Truth::Pulses(pulses), Mode::Never) => pulses[i].first_good,
-            (Truth::Pulses(pulses), _) => pulses[i].last_bad,
+            (Truth::Pulses(pulses), mode) => pulses[i].breaking(mode),
         };
         let at = at.unwrap_or(until).min(end);
         Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))

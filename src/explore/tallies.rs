@@ -42,18 +42,20 @@ pub(super) fn windows_of(
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a look-up in the stretches that it ended in; they stand in order.
+/// Counts a look-up in the stretches that it ended in; they stand in order. Returns whether a count has
+/// turned by it.
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
     answer: LookupResult,
     stretches: &[(SimTime, SimTime)],
     counted: &mut [CountedLookups],
-) {
+) -> bool {
+    let mut has_turned = false;
     let (hit, counts) = (tally.counts)(answer);
     let ghost = !counts && answer == LookupResult::Ghost;
     if !(counts || ghost) || client.place_in(&tally.hosts).is_none() {
-        return;
+        return false;
     }
     let end = stretches.partition_point(|&(from, _)| from <= at);
     for (&(from, until), counted) in stretches[..end].iter().zip(&mut counted[..end]).rev() {
@@ -67,10 +69,11 @@ pub(super) fn count(
             counted.all += u64::from(counts);
             counted.ghosts += u64::from(ghost);
             if counts && held != Some(counted.holds(tally)) {
-                counted.turned = Some(at);
+                (counted.turned, has_turned) = (Some(at), true);
             }
         }
     }
+    has_turned
 }
 
 /// A stretch, and what was counted in it.

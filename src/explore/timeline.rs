@@ -2,7 +2,9 @@
 
 use crate::base::{ActorId, SimTime};
 use crate::measure::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
-use crate::scenario::{HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words};
+use crate::scenario::{
+    HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words, machine_at,
+};
 use crate::sim::{Happening, LogEntry, What, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -61,7 +63,7 @@ impl Timeline {
                 let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.incidents.is_some() {
-                    let peer = server.or_else(|| Some(self.machine_at(peer?, world)));
+                    let peer = server.or_else(|| Some(machine_at(&self.plan, world, peer?)));
                     let about: Vec<String> =
                         name.iter().map(ToString::to_string).chain(peer).collect();
                     let (colon, about) =
@@ -72,11 +74,6 @@ impl Timeline {
             }
             _ => {}
         }
-    }
-
-    fn machine_at(&self, address: Ipv4Addr, world: &World) -> String {
-        let host = world.net.interface_at(address).map(|at| world.net.interface(at).2.0);
-        host.map_or(address.to_string(), |host| self.plan.hosts[host as usize].name.clone())
     }
 
     /// Faults as they were, for shading.
@@ -144,7 +141,7 @@ impl Timeline {
 
     /// A moment for the timeline, or for a trace alone.
     fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
-        self.trace(at, ActorId(host.0), || (IncidentKind::Change, what.clone(), Vec::new()));
+        self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.clone(), Vec::new()));
         if is_news {
             let who = self.plan.hosts[host.index()].name.clone();
             self.tell(NotableEvent { at, who, what, by: By::Host });

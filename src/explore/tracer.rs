@@ -1,6 +1,6 @@
 //! Tracing a run: each event with its messages and with what came of it, in words. Nothing flows back.
 
-use crate::base::SimTime;
+use crate::base::{ActorId, SimTime};
 use crate::measure::Incident;
 use crate::net::Postmark;
 use crate::sim::trace::Dispatched;
@@ -38,4 +38,14 @@ pub struct TraceLine<'a> {
     pub postmarks: &'a [Postmark],
     /// What else happened, the lines of the timeline among it.
     pub incidents: &'a [Incident],
+}
+
+impl TraceLine<'_> {
+    /// The message that a host acts on in this event.
+    pub fn taken_by(&self, host: ActorId) -> Option<u64> {
+        self.postmarks.iter().find_map(|mark| match *mark {
+            Postmark::Taken { message, by } if by == host => Some(message),
+            _ => None,
+        })
+    }
 }

@@ -44,6 +44,16 @@ pub fn so_many(n: u64, thing: &str) -> String {
     format!("{} {thing}{ending}", grouped(n))
 }
 
+/// The first few of a list, and how many more there are.
+pub fn some_of(all: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut all = all.into_iter();
+    let first: Vec<String> = all.by_ref().take(4).map(|one| one.to_string()).collect();
+    match all.count() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
+}
+
 /// Seconds as `750 ms`, `4.5 s`, `31 min`, `1 h 15 min`, `3 d 4 h`: the two largest units that matter.
 pub fn duration(seconds: f64) -> String {
     if !seconds.is_finite() {

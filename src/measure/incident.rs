@@ -29,6 +29,8 @@ pub enum IncidentKind {
     Life,
     /// A machine changes what it holds or is.
     Change,
+    /// A line of the timeline.
+    Notable,
     /// A machine settles a conflict, gives up or loses something.
     Decision,
     /// An operator's step, or what came of it.
@@ -52,4 +54,35 @@ pub struct PacketWords {
     pub transaction: Option<u64>,
     /// Whether it only keeps something alive: a heartbeat, a bare acknowledgement.
     pub is_routine: bool,
+}
+
+/// Whether a text has this name, and not as a part of a longer one.
+pub fn mentions(text: &str, name: &str) -> bool {
+    let is_part = |c: char| c.is_alphanumeric() || "-_".contains(c);
+    !name.is_empty()
+        && text.match_indices(name).any(|(at, _)| {
+            let (before, after) = (&text[..at], &text[at + name.len()..]);
+            !before.ends_with(|c| is_part(c) || c == '\\')
+                && !after.starts_with(|c| is_part(c) || c == '<')
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::mentions;
+
+    #[test]
+    fn a_part_of_a_name_is_not_that_name() {
+        let text = "desk-12 finds CORP<1D> at 10.1.0.25, in Software\\Stock";
+        assert!(
+            ["desk-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"]
+                .iter()
+                .all(|it| mentions(text, it))
+        );
+        assert!(
+            !["desk-1", "desk", "CORP", "10.1.0.2", "Stock", ""]
+                .iter()
+                .any(|it| mentions(text, it))
+        );
+    }
 }

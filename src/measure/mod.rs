@@ -8,6 +8,7 @@ pub mod failures;
 pub mod faults;
 pub mod figures;
 mod incident;
+mod inquest;
 pub mod lookups;
 pub mod losses;
 pub mod merge;
@@ -17,7 +18,8 @@ pub mod sampled;
 pub mod sweep;
 mod watcher;
 
-pub use incident::{Incident, IncidentKind, PacketWords};
+pub use incident::{Incident, IncidentKind, PacketWords, mentions};
+pub use inquest::{Likelihood, NearRun, NonePasses, Parting};
 pub use result::{
     Breach, By, ExpectationResult, Expected, Explanation, FaultSpan, Histogram, Measure,
     NotableEvent, Note, PacketsHit, Reason, RunResult, Series, Verdict,

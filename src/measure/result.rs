@@ -139,10 +139,16 @@ pub struct Breach {
 pub struct Explanation {
     /// The failure.
     pub failure: ExpectationResult,
+    /// When it broke.
+    pub at: SimTime,
     /// The three reasons that say most, the latest first.
     pub brief: Vec<Reason>,
-    /// All of them, the latest first.
+    /// A dozen, these among them.
+    pub chain: Vec<Reason>,
+    /// All that happened to its hosts and objects.
     pub all: Vec<Reason>,
+    /// What else was found out, and what was not looked at.
+    pub remarks: Vec<String>,
 }
 
 /// A link in a chain of causes.

@@ -33,6 +33,29 @@ pub(super) fn again(result: &RunResult) -> String {
     run_command(&result.scenario, result.seed, &result.overrides, until)
 }
 
+/// The command that asks something about the same history: `why`, `shrink`.
+pub fn about_run(verb: &str, result: &RunResult) -> String {
+    command(verb, &result.scenario, ["--seed", &result.seed.to_string()], &result.overrides)
+}
+
+/// The command that looks for a seed with which the same scenario fails.
+pub fn search_command(result: &RunResult) -> String {
+    command("sweep", &result.scenario, ["--seeds", "1..1000"], &result.overrides)
+        + " --until-failure --out out/search"
+}
+
+pub(super) fn command(
+    verb: &str,
+    scenario: &str,
+    [option, seeds]: [&str; 2],
+    overrides: &[String],
+) -> String {
+    let scenario = path_word(Path::new(scenario));
+    let mut words = ["winstorm", verb, &scenario, option, seeds].map(String::from).to_vec();
+    words.extend(overrides.iter().flat_map(|set| ["--set".to_string(), set.clone()]));
+    shell_line(&words)
+}
+
 /// The command that runs a scenario with a seed and overrides.
 pub(super) fn run_command(
     scenario: &str,
@@ -40,14 +63,9 @@ pub(super) fn run_command(
     overrides: &[String],
     until: Option<SimDuration>,
 ) -> String {
-    let scenario = path_word(Path::new(scenario));
-    let mut words =
-        ["winstorm", "run", &scenario, "--seed", &seed.to_string()].map(String::from).to_vec();
-    words.extend(overrides.iter().flat_map(|set| ["--set".to_string(), set.clone()]));
     // Without blanks it needs no quotes.
-    let until = until.map(|at| at.exactly().replace(' ', ""));
-    words.extend(until.into_iter().flat_map(|at| ["--until".to_string(), at]));
-    shell_line(&words)
+    let until = until.map(|at| format!(" --until {}", at.exactly().replace(' ', "")));
+    command("run", scenario, ["--seed", &seed.to_string()], overrides) + &until.unwrap_or_default()
 }
 
 /// The command that makes a sweep, or its part `shard`, in a folder, or goes on with what is there.

@@ -2,13 +2,16 @@
 //!
 //! Keys stand in a fixed order and measures in that of the run. The digest is sixteen hex digits, because a
 //! number of 64 bits does not survive programs that read numbers as floats. A figure that was never
-//! measured is `null`. `faults`, `timeline` and `notes` are there only
+//! measured is `null`. `faults`, `timeline`, `notes` and `why` are there only
 //! if there were any.
 
 use super::timeline::{TimelineEntry, entries};
-use crate::measure::{ExpectationResult, FaultSpan, Measure, Note, PacketsHit, RunResult, Verdict};
+use crate::measure::{
+    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, Verdict,
+};
 use serde::Serialize;
 use serde::ser::Serializer;
+use serde_json::{Value, json};
 
 #[derive(Serialize)]
 struct RunSummary<'a> {
@@ -30,6 +33,8 @@ struct RunSummary<'a> {
     timeline: Vec<TimelineEntry>,
     #[serde(skip_serializing_if = "<[Note]>::is_empty")]
     notes: &'a [Note],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    why: Vec<Value>,
 }
 
 /// A fault as it happened; `hit` are the hosts in words.
@@ -97,5 +102,10 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         notes: &result.notes,
+        why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
     }
+}
+
+pub(super) fn reason_json(reason: &Reason) -> Value {
+    json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.says })
 }

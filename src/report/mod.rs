@@ -11,6 +11,7 @@ mod draw;
 mod folder;
 mod format;
 mod html;
+mod inquest;
 mod json;
 mod output;
 mod page;
@@ -25,8 +26,9 @@ mod ticks;
 mod timeline;
 
 pub use chart::{Chart, charts};
-pub use command::{path_word, shell_line, sweep_command};
+pub use command::{about_run, path_word, search_command, shell_line, sweep_command};
 pub use folder::Folder;
+pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, render_all, write_all};
 pub use page::page;

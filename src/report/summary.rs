@@ -4,13 +4,13 @@
 //! Lines keep within the width of [`Style`]; columns align; without colour the text has no control
 //! characters, so it reads the same in a pipe, a file and a test.
 
-use super::command::again;
+use super::command::{about_run, again};
 use super::format::{called_in, clock, duration, seconds_per, title_of, value};
 use super::timeline::{self, fault_figures};
 use crate::base::visible;
 use crate::measure::catalogue::{find, rank};
 use crate::measure::definition::Better;
-use crate::measure::{FaultSpan, Measure, Rank, RunResult, Verdict};
+use crate::measure::{FaultSpan, Measure, Rank, Reason, RunResult, Verdict};
 use std::path::PathBuf;
 
 /// Narrower than this no table stays readable, so a narrower terminal breaks the lines itself.
@@ -20,6 +20,8 @@ const NAME_COLUMN_MAX: usize = 44;
 const NAME_COLUMN_MIN: usize = 12;
 /// More numbers than this are in the files; the terminal says how many it leaves out.
 const ROWS_MAX: usize = 24;
+/// Longer names of hosts do not push the sentences of all others to the right.
+const WHO_MAX: usize = 16;
 /// More faults than this are in the files.
 const FAULTS_MAX: usize = 12;
 /// More steps than this are in the files.
@@ -82,11 +84,26 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
     }
     expectations(&mut out, result, style);
+    if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
+        heading(
+            &mut out,
+            &hanging(&format!("why: {}", why.failure.title()), 5, style.width),
+            style,
+        );
+        reasons(&mut out, &why.brief, style);
+    }
     faults(&mut out, result, style);
     steps(&mut out, result, style);
     numbers(&mut out, result, style);
     out.push('\n');
     files(&mut out, &extras.files, style);
+    if result.why.is_some() {
+        out.push_str(&format!(
+            "{}  {}\n",
+            style.paint(Paint::Dim, "cause"),
+            about_run("why", result)
+        ));
+    }
     out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), again(result)));
     out
 }
@@ -191,6 +208,17 @@ fn expectations(out: &mut String, result: &RunResult, style: Style) {
             _ => (format!("\n{:indent$}  ", ""), indent + 2),
         };
         out.push_str(&format!("{gap}{}\n", hanging(&detail, column, style.width)));
+    }
+}
+
+/// Reasons below each other: when, who, what.
+pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
+    let time = reasons.iter().map(|it| columns(&it.at.to_string())).max().unwrap_or(0);
+    let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
+    for reason in reasons {
+        let says = hanging(&reason.says, time + who + 6, style.width.max(WIDTH_MIN));
+        let at = style.paint(Paint::Dim, &format!("{:>time$}", reason.at.to_string()));
+        out.push_str(&format!("  {at}  {:who$}  {says}\n", one_line(&reason.who)));
     }
 }
 

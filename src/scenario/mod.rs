@@ -81,7 +81,7 @@ pub use types::{
     VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
-pub(crate) use witness::{Audience, Ended, Narrator, Saying, Witness};
+pub(crate) use witness::{Audience, Ended, Narrator, Saying, Witness, machine_at};
 pub use word::{Of, Word};
 pub(crate) use word::{Protocol, Ruling, Watching, table_word, word};
 pub(crate) use workload::{Next, Probe, Source, Workload};

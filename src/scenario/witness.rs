@@ -3,6 +3,7 @@
 //! [`Watcher`](crate::measure::Watcher) makes measures of what both have told, and never sees the world.
 
 use super::types::HostRef;
+use super::world_plan::WorldPlan;
 use crate::base::SimTime;
 use crate::measure::lookups::Lookup;
 use crate::measure::{ExpectationResult, IncidentKind};
@@ -82,4 +83,10 @@ pub trait Audience {
     fn looked_up(&mut self, ended: &Ended<'_>);
     /// A client has found out that one of these hosts is gone.
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);
+}
+
+/// The name of the host that has an address now; the address if none has.
+pub fn machine_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> String {
+    let host = world.net.interface_at(address).map(|at| HostRef(world.net.interface(at).2.0));
+    host.map_or(address.to_string(), |host| plan.name_of(host).into())
 }

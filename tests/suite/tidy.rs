@@ -164,7 +164,10 @@ const BANNED: [Ban; 12] = [
     Ban {
         word: "thread_local",
         why: "state outside the world",
-        allowed: &[("wire/name_service/codec.rs", "counts for a test, and is in no other build")],
+        allowed: &[
+            ("base/fork.rs", "set by a run from its options, and put back when it ends"),
+            ("wire/name_service/codec.rs", "counts for a test, and is in no other build"),
+        ],
     },
     Ban {
         word: "unsafe",

@@ -6,7 +6,9 @@
 use super::state::{BrowserTimer, Candidacy};
 use super::turn::BrowserTurn;
 use crate::base::SimDuration;
-use crate::browser::io::{BrowserObservation, BrowserRole, ElectionCause};
+use crate::browser::io::{
+    BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionTurn,
+};
 use crate::browser::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, name_of};
 use crate::wire::{NetbiosName, Suffix};
@@ -46,10 +48,22 @@ impl BrowserTurn<'_> {
     }
 
     /// Version, criteria, uptime, and the lower name.
-    pub fn beats(&self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
+    pub fn beats(&mut self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
         let name = name_of(rival.name, Suffix::WORKSTATION);
-        (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
-            > (rival.version, rival.criteria, rival.uptime_ms, Reverse(name))
+        let beats = (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
+            > (rival.version, rival.criteria, rival.uptime_ms, Reverse(name));
+        let ground = match (self.criteria().0, rival.criteria.0) {
+            (own, other) if own != other => ElectionGround::Criteria(own, other),
+            _ if uptime_ms != rival.uptime_ms => ElectionGround::Uptime(uptime_ms, rival.uptime_ms),
+            _ => ElectionGround::Name,
+        };
+        // Neither a frame that only calls for an election is news, nor that a bystander is outranked.
+        let is_in = beats || self.is_master() || self.own.election.candidacy != Candidacy::Idle;
+        if rival.criteria.0 != 0 && is_in {
+            let turn = if beats { ElectionTurn::Outranks } else { ElectionTurn::Outranked };
+            self.observe(BrowserObservation::Contest(turn(name, ground)));
+        }
+        beats
     }
 
     pub fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
@@ -141,8 +155,9 @@ impl BrowserTurn<'_> {
             return self.nmbd_heard_candidate(rival);
         }
         let uptime = self.round_uptime();
+        let beats = self.beats(uptime, rival);
         match self.own.election.candidacy {
-            _ if !self.beats(uptime, rival) => self.lose(),
+            _ if !beats => self.lose(),
             // Its answer is on its way, or the frame is no rival's: impatient clients must not put it off for
             // ever.
             Candidacy::Running(sent) if sent == 0 || rival.version == 0 => {}
@@ -165,6 +180,7 @@ impl BrowserTurn<'_> {
             return self.win();
         }
         if self.own.election.frames == FRAMES_MAX {
+            self.observe(BrowserObservation::Contest(ElectionTurn::GivesUp));
             return self.lose();
         }
         let uptime = self.round_uptime();

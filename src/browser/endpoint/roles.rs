@@ -4,7 +4,9 @@ use super::state::{BrowserTimer, Candidacy, Errand, FetchFor, NmbdLoop};
 use super::turn::BrowserTurn;
 use crate::base::{Odds, SimDuration};
 use crate::browser::datagram::{DatagramRoute, MailslotMessage};
-use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
+use crate::browser::io::{
+    BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionTurn, ListKind,
+};
 use crate::browser::list::KnownFrom;
 use crate::browser::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
@@ -170,7 +172,7 @@ impl BrowserTurn<'_> {
 
     pub fn win(&mut self) {
         self.own.election.won_last = true;
-        self.observe(BrowserObservation::ElectionWon);
+        self.observe(BrowserObservation::Contest(ElectionTurn::Won));
         let is_stuck =
             self.profile.nmbd && self.profile.stuck_after_refusal && self.own.election.refusals > 0;
         if !self.is_master() && self.own.election.claims.is_none() && !is_stuck {

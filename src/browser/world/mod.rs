@@ -5,6 +5,7 @@ mod checks;
 mod conditions;
 mod frames;
 pub mod mailslots;
+mod narrator;
 mod news;
 mod overhearing;
 mod plan;
@@ -20,7 +21,7 @@ mod telling;
 mod watch;
 mod words;
 
-pub(crate) use telling::{cause_in_words, log_entry};
+pub(crate) use telling::{cause_in_words, log_entry, turn_in_words};
 
 use crate::measure::{Heading, Rank};
 use crate::protocols::Protocol;
@@ -59,6 +60,7 @@ pub static BROWSERS: Protocol = Protocol {
             apply_to: |plan| plan.browsers().next().is_some(),
             breaches: &watch::BREACHES,
         }),
+        narrator: narrator::narrator,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

@@ -1,7 +1,7 @@
 //! What simulated browsers tell those who watch.
 
 use crate::browser::fetch::FetchFailure;
-use crate::browser::{BrowseFailure, BrowserRole, ElectionCause, ListKind};
+use crate::browser::{BrowseFailure, BrowserRole, ElectionCause, ElectionTurn, ListKind};
 use crate::net::{InterfaceId, SubnetId};
 use crate::sim::{HostId, News};
 use crate::wire::browse::FrameKind;
@@ -49,6 +49,8 @@ pub(super) enum AtBrowser {
     Post(Option<BrowserPost>),
     /// It calls for an election in this domain.
     Election(NetbiosName, ElectionCause),
+    /// An election in this domain takes a turn for it.
+    Contest(NetbiosName, ElectionTurn),
     /// It has sent a frame in a datagram of so many bytes.
     Sent(FrameKind, usize),
     /// It is master, and finds no domain master.

@@ -83,6 +83,7 @@ impl Witness for MasterWitness {
             AtBrowser::Post(None) => Some(format!("{host} is gone")),
             AtBrowser::Listed(..) => Some(format!("the list of {host} changes")),
             AtBrowser::Election(..)
+            | AtBrowser::Contest(..)
             | AtBrowser::Heard(..)
             | AtBrowser::NoDomainMaster
             | AtBrowser::Sent(..)

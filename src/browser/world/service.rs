@@ -179,7 +179,7 @@ impl BrowserService {
             BrowserObservation::Event(event, name) => {
                 return desk.tell(What::Logged(LogEntry { name, ..log_entry(event) }));
             }
-            BrowserObservation::ElectionWon => return,
+            BrowserObservation::Contest(turn) => AtBrowser::Contest(self.plan.config.domain, turn),
             BrowserObservation::NoDomainMaster => AtBrowser::NoDomainMaster,
             BrowserObservation::Election(cause) => {
                 AtBrowser::Election(self.plan.config.domain, cause)

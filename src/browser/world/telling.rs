@@ -1,7 +1,10 @@
 //! Roles, elections, frames and events in words.
 
 use super::news::{BrowserPost, Electorate};
-use crate::browser::{BrowseFailure, BrowserEvent, BrowserRole, ElectionCause};
+use crate::base::SimDuration;
+use crate::browser::{
+    BrowseFailure, BrowserEvent, BrowserRole, ElectionCause, ElectionGround, ElectionTurn,
+};
 use crate::scenario::parameters::words;
 use crate::scenario::{WorldPlan, amounts};
 use crate::sim::LogEntry;
@@ -48,6 +51,31 @@ pub(crate) fn cause_in_words(cause: ElectionCause) -> &'static str {
         ElectionCause::TwoMasters => "it has heard another master",
         ElectionCause::ControllerChanged => "the domain has another PDC",
         ElectionCause::Forced => "it is told to",
+    }
+}
+
+pub(crate) fn turn_in_words(turn: ElectionTurn, domain: &str) -> String {
+    let by = |ground| match ground {
+        ElectionGround::Criteria(own, other) => {
+            format!("criteria {own:#010x} against {other:#010x}")
+        }
+        ElectionGround::Uptime(own, other) => {
+            let [own, other] = [own, other].map(|ms| SimDuration::from_millis(ms.into()));
+            format!("equal criteria, uptime {own} against {other}")
+        }
+        ElectionGround::Name => "equal criteria and uptime".into(),
+    };
+    match turn {
+        ElectionTurn::Outranks(rival, ground) => {
+            format!("stands against {} in the election of {domain}: {}", rival.text(), by(ground))
+        }
+        ElectionTurn::Outranked(rival, ground) => {
+            format!("loses the election of {domain} to {}: {}", rival.text(), by(ground))
+        }
+        ElectionTurn::GivesUp => {
+            format!("gives the election of {domain} up: its rival does not yield")
+        }
+        ElectionTurn::Won => format!("has won the election of {domain}"),
     }
 }
 

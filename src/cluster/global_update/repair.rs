@@ -59,6 +59,16 @@ impl GlobalUpdates {
             return;
         }
         let reports = std::mem::take(&mut self.reports);
+        let has = || {
+            reports
+                .iter()
+                .filter(|(node, _)| self.members.contains(**node))
+                .map(|(_, it)| it.sequence)
+        };
+        step.observe(Sighting::Repairs {
+            newest: has().max().unwrap_or(0),
+            oldest: has().min().unwrap_or(0),
+        });
         let mut known: Vec<Numbered> = Vec::new();
         for what in reports.values().flat_map(|report| &report.known) {
             if !known.contains(what) {

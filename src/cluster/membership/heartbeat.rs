@@ -7,7 +7,7 @@
 use super::{LastHeard, MemberMode, Membership, address, index};
 use crate::base::SimTime;
 use crate::cluster::step::Turn;
-use crate::cluster::{ClusterEvent, NetworkId, NodeId, NodeSet};
+use crate::cluster::{ClusterEvent, NetworkId, NodeId, NodeSet, Sighting};
 use crate::wire::cluster::{ClusterBody, ClusterHeader, Packet, Wire};
 use std::net::Ipv4Addr;
 
@@ -66,6 +66,7 @@ impl Membership {
     pub(super) fn heartbeat_tick(&mut self, step: &mut Turn<'_>) {
         let dead = self.send_heartbeats(step);
         if !dead.is_empty() && self.regroup.is_none() {
+            step.observe(Sighting::Silent(dead));
             self.start_regroup(self.epoch + 1, step);
         }
     }

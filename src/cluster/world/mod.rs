@@ -53,6 +53,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
             apply_to: |plan| !plan.clusters().is_empty(),
             breaches: &measures::BREACHES,
         }),
+        narrator: watch::narrator,
         ..Watching::NOTHING
     },
     other_words: &[

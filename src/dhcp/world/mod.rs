@@ -4,6 +4,7 @@
 mod checks;
 mod client;
 mod events;
+mod narrator;
 mod relay;
 mod server;
 mod watch;
@@ -12,7 +13,7 @@ mod words;
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
 use crate::measure::{Heading, Rank};
 use crate::protocols::Protocol;
-use crate::scenario::Watching;
+use crate::scenario::{Plan, Watching};
 use crate::sim::{Addressees, Topic, World};
 
 /// What DHCP brings.
@@ -29,6 +30,7 @@ pub static DHCP: Protocol = Protocol {
         measures: &[(Heading::Names, watch::MEASURES)],
         events: events::all,
         ranks: &[("dhcp.", Rank::First(25))],
+        narrator: narrator::narrator,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING
@@ -63,4 +65,10 @@ fn adapter_of(host: u32) -> [u8; 6] {
 /// How a server knows that adapter.
 fn client_of(host: u32) -> ClientId {
     ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
+}
+
+/// The name of the host that has this adapter.
+fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
+    let host = u32::from_be_bytes(*adapter.last_chunk()?);
+    Some(plan.hosts.get(host as usize)?.name.clone())
 }

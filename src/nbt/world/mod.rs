@@ -7,6 +7,7 @@ mod holders;
 mod lmhosts;
 mod lookups;
 pub mod measures;
+mod narrator;
 mod news;
 pub mod plan;
 pub mod promised;
@@ -42,6 +43,7 @@ pub static NBT: Protocol = Protocol {
         charts: &[],
         events: || EVENTS.to_vec(),
         rules: None,
+        narrator: narrator::narrator,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

@@ -1,6 +1,6 @@
 //! What a live browser says of itself.
 
-use crate::browser::world::{cause_in_words, log_entry};
+use crate::browser::world::{cause_in_words, log_entry, turn_in_words};
 use crate::browser::{BrowserObservation, ListKind};
 use crate::scenario::parameters::word_of;
 use tracing::{debug, info, warn};
@@ -13,7 +13,7 @@ pub(super) fn observed(observation: &BrowserObservation) {
             info!("forces an election in {}", group.text())
         }
         BrowserObservation::NoDomainMaster => debug!("finds no domain master browser"),
-        BrowserObservation::ElectionWon => info!("has won the election"),
+        BrowserObservation::Contest(turn) => info!("{}", turn_in_words(turn, "its domain")),
         BrowserObservation::Fetched(from, Ok(())) => {
             info!("has fetched the lists of {}", from.text())
         }

@@ -3,6 +3,7 @@
 mod conditions;
 pub(crate) mod explain;
 pub(crate) mod measures;
+mod narrator;
 mod news;
 pub(crate) mod now;
 pub mod plan;
@@ -36,6 +37,7 @@ pub(crate) static WINS: Protocol = Protocol {
         charts: &[("queue", "Queue length", "requests waiting")],
         events: news::events,
         rules: None,
+        narrator: narrator::narrator,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

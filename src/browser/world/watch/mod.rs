@@ -172,7 +172,9 @@ impl BrowserWatch {
                 let is_news = self.failing.insert((id, from));
                 return is_news.then(|| format!("cannot fetch the list of {}: {why}", from.text()));
             }
-            AtBrowser::Listed(ListKind::Domains, _) | AtBrowser::Heard(..) => {}
+            AtBrowser::Listed(ListKind::Domains, _)
+            | AtBrowser::Contest(..)
+            | AtBrowser::Heard(..) => {}
             AtBrowser::Listed(ListKind::Servers, ref changes) => {
                 self.census.listed(at, id, changes)
             }

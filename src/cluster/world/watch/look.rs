@@ -8,6 +8,7 @@ use crate::cluster::world::plan::ClusterPlan;
 use crate::cluster::world::{ClusterSite, ClusteredHost};
 use crate::cluster::{ClusterNode, ClusterProfile, GroupId, NodeId, ResourceId};
 use crate::registry::{KeyPath, Registry};
+use crate::scenario::Plan;
 use crate::sim::{Host, Life, World};
 
 /// A registry checkpoint as the cluster database of a node lists it.
@@ -202,4 +203,12 @@ pub(super) fn learns(profile: &ClusterProfile) -> SimDuration {
     profile.heartbeat * u64::from(profile.node_lost_after + 2)
         + profile.regroup_stage_timeout * 4
         + profile.arbitration_max
+}
+
+/// By cluster: the names of its nodes.
+pub(super) fn names_of_nodes(plan: &Plan) -> Vec<Vec<String>> {
+    let names = |cluster: &ClusterPlan| {
+        cluster.hosts.iter().map(|&host| plan.name_of(host).into()).collect()
+    };
+    plan.clusters().iter().map(names).collect()
 }

@@ -6,6 +6,7 @@ mod invariants;
 mod key_parts;
 mod keys;
 mod look;
+mod narrator;
 mod oracles;
 mod words;
 
@@ -18,6 +19,7 @@ use look::{BrokenRule, ClusterLook, Outside};
 use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
+pub(super) use narrator::narrator;
 
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::ClusterWorld;
@@ -85,10 +87,8 @@ pub struct ClusterWatch {
 }
 
 pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
-    let names = |cluster: &ClusterPlan| {
-        cluster.hosts.iter().map(|host| plan.hosts[host.index()].name.clone()).collect()
-    };
-    let (sites, names) = plan.clusters().iter().map(|c| (SiteWatch::new(c), names(c))).unzip();
+    let (sites, names) =
+        (plan.clusters().iter().map(SiteWatch::new).collect(), look::names_of_nodes(plan));
     Some(Box::new(ClusterWatch { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
 }
 

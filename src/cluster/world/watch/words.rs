@@ -66,18 +66,23 @@ fn of_cluster(observation: Sighting, host: &str, config: &ClusterConfig) -> Stri
         Sighting::Resource { resource, state } => {
             let resource = config.resources.get(usize::from(resource.0));
             let name = resource.map_or("a resource", |resource| resource.name.as_str());
-            let is = match state {
-                ResourceState::Offline => "is offline",
-                ResourceState::OnlinePending => "goes online",
-                ResourceState::Online => "is online",
-                ResourceState::OfflinePending => "goes offline",
-                ResourceState::Failed => "has failed",
-            };
+            let is = state_in_words(state);
             format!("{name} {is} on {host}")
         }
         Sighting::Formed => format!("{host} forms the cluster"),
         Sighting::Joined => format!("{host} joins the cluster"),
         Sighting::Members(_) => format!("{host} sees other members"),
         _ => format!("the cluster service of {host}"),
+    }
+}
+
+/// What goes behind the name of a resource.
+pub fn state_in_words(state: ResourceState) -> &'static str {
+    match state {
+        ResourceState::Offline => "is offline",
+        ResourceState::OnlinePending => "goes online",
+        ResourceState::Online => "is online",
+        ResourceState::OfflinePending => "goes offline",
+        ResourceState::Failed => "has failed",
     }
 }

@@ -1,0 +1,66 @@
+//! What browsers do and hear, in words.
+
+use super::news::{AtBrowser, BrowseNews, BrowserNews};
+use super::telling::{outcome_in_words, turn_in_words};
+use crate::measure::IncidentKind::{Change, Decision, Routine};
+use crate::measure::figures::some_of;
+use crate::scenario::{Narrator, Plan, Saying, machine_at};
+use crate::sim::{Happening, World};
+use crate::wire::browse::FrameKind;
+use std::sync::Arc;
+
+struct BrowserNarrator(Arc<Plan>);
+
+pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
+    plan.browsers().next()?;
+    Some(Box::new(BrowserNarrator(plan.clone())))
+}
+
+impl Narrator for BrowserNarrator {
+    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
+        if let Some(BrowseNews::Ends(_, outcome)) = happening.what.news() {
+            let kind = if outcome.is_ok() { Routine } else { Decision };
+            return Some((kind, format!("browses, and {}", outcome_in_words(outcome)), Vec::new()));
+        }
+        Some(match &happening.what.news::<BrowserNews>()?.1 {
+            AtBrowser::Contest(domain, turn) => {
+                let domain = domain.text().to_string();
+                (Decision, turn_in_words(*turn, &domain), vec![domain])
+            }
+            &AtBrowser::Heard(FrameKind::LocalMasterAnnouncement, from) => {
+                let other = machine_at(&self.0, world, from);
+                (
+                    Decision,
+                    format!("is master, and hears {other} announce itself as master too"),
+                    Vec::new(),
+                )
+            }
+            AtBrowser::Listed(_, changes) if !changes.is_empty() => {
+                let names = |new| {
+                    changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text().to_string())
+                };
+                let parts = [("adds", true, "to"), ("drops", false, "from")].into_iter();
+                let parts = parts.filter(|part| names(part.1).next().is_some());
+                let parts = parts.map(|(does, new, way)| {
+                    format!("{does} {} {way} its list", some_of(names(new)))
+                });
+                (
+                    Change,
+                    parts.collect::<Vec<_>>().join(", and "),
+                    names(true).chain(names(false)).collect(),
+                )
+            }
+            AtBrowser::Fetched(from, Ok(())) => {
+                (Routine, format!("fetches the list of {}", from.text()), Vec::new())
+            }
+            // The timeline has these, or the message.
+            AtBrowser::Post(_)
+            | AtBrowser::Election(..)
+            | AtBrowser::Sent(..)
+            | AtBrowser::Heard(..)
+            | AtBrowser::Listed(..)
+            | AtBrowser::NoDomainMaster
+            | AtBrowser::Fetched(_, Err(_)) => return None,
+        })
+    }
+}

@@ -1,0 +1,50 @@
+//! `winstorm diff`: where a failing run parts from the nearest one that passes.
+
+use super::exit::{Exit, print_json, print_styled, style};
+use super::failed::{CODES, ChosenFailure};
+use super::run::SummaryFormat;
+use crate::measure::figures::so_many;
+use crate::measure::{NearRun, NonePasses};
+use crate::report::{about_run, diff_json, diff_text};
+use clap::Args;
+
+#[derive(Args, Debug)]
+#[command(after_help = CODES)]
+pub(super) struct DiffArguments {
+    #[command(flatten)]
+    chosen: ChosenFailure,
+    /// Compare with this seed, instead of looking for the nearest run that passes.
+    #[arg(long, value_name = "M")]
+    with: Option<u64>,
+    /// Go on up to the failure.
+    #[arg(long, conflicts_with = "format")]
+    full: bool,
+    /// What to print; JSON has every row.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+pub(super) fn main(arguments: &DiffArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find()?;
+    let other = match arguments.with {
+        Some(seed) if seed == failed.result.seed => {
+            return Err(mistake!("--with {seed}: that is the same run"));
+        }
+        Some(seed) => NearRun::Seed(seed),
+        None => failed.ask(|case| case.nearest())?.map_err(|NonePasses { faults, seeds }| {
+            let less = (faults > 0)
+                .then(|| format!(", and {} with one fault less", so_many(faults as u64, "run")));
+            eprintln!("no run passes: {seeds} other seeds were tried{}", less.unwrap_or_default());
+            eprintln!("so it is hardly bad luck:  {}", about_run("why", &failed.result));
+            Exit::Failed
+        })?,
+    };
+    let parting = failed.ask(|case| case.diff(other))?;
+    match arguments.format {
+        SummaryFormat::Text => {
+            print_styled(&diff_text(&failed.result, &parting, arguments.full, style()))?
+        }
+        SummaryFormat::Json => print_json(&diff_json(&failed.result, &parting))?,
+    }
+    Ok(Exit::Success)
+}

@@ -1,0 +1,84 @@
+//! What the commands about a failure begin with: the run, and which of its failures is meant.
+
+use super::chosen::ChosenRun;
+use super::exit::{Exit, fault, progress_bar};
+use super::signals::Signals;
+use crate::base::SimTime;
+use crate::explore::{Inquest, InquestError, RunOptions, run};
+use crate::measure::{ExpectationResult, RunResult, Verdict};
+use crate::scenario::Plan;
+use clap::Args;
+use std::sync::Arc;
+
+/// Exit codes of these commands.
+pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake in usage or \
+scenario, 4 a fault of the program or machine, 130 and 143 interrupted.";
+
+#[derive(Args, Debug)]
+pub(super) struct ChosenFailure {
+    #[command(flatten)]
+    pub run: ChosenRun,
+    /// The failure whose name has these words; the first in time if not given.
+    #[arg(long, value_name = "WORDS")]
+    failure: Option<String>,
+}
+
+/// A run that has failed.
+pub(super) struct FailedRun {
+    pub plan: Arc<Plan>,
+    pub result: RunResult,
+    pub failure: ExpectationResult,
+    pub signals: Signals,
+}
+
+impl ChosenFailure {
+    /// Runs it. If it does not fail, that is said and the command ends.
+    pub fn find(&self) -> Result<FailedRun, Exit> {
+        let (plan, signals) = (self.run.load()?, Signals::listen());
+        let bar =
+            progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the run that fails");
+        let mut progress = |at: SimTime| {
+            bar.set_position(at.since(SimTime::ZERO).secs());
+            signals.received().is_none()
+        };
+        let options = RunOptions {
+            seed: self.run.seed,
+            progress: Some(&mut progress),
+            ..RunOptions::default()
+        };
+        let mut result = run(&self.run.name(), &plan, options).map_err(|e| fault(&e))?;
+        result.overrides = self.run.overrides();
+        bar.finish_and_clear();
+        signals.received().map_or(Ok(()), Err)?;
+        let Some(first) = result.first_failure() else {
+            let open = result.expectations.iter().find(|one| one.verdict == Verdict::NotJudged);
+            let open =
+                open.map(|one| format!(" (`{}` could not be judged: {})", one.title(), one.detail));
+            eprintln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
+            eprintln!("look for one that does:  {}", crate::report::search_command(&result));
+            return Err(Exit::Failed);
+        };
+        let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
+        let failure = match &self.failure {
+            None => first,
+            Some(words) => failed().find(|one| one.title().contains(words)).ok_or_else(|| {
+                let names: Vec<String> = failed().map(|one| format!("`{}`", one.title())).collect();
+                mistake!("--failure {words}: what fails is {}", names.join(", "))
+            })?,
+        };
+        Ok(FailedRun { failure: failure.clone(), plan, result, signals })
+    }
+}
+
+impl FailedRun {
+    /// Asks a question about it.
+    pub fn ask<T>(
+        &self,
+        question: impl FnOnce(&Inquest<'_>) -> Result<T, InquestError>,
+    ) -> Result<T, Exit> {
+        let stopped = || self.signals.received().is_some();
+        let case =
+            Inquest::new(&self.plan, &self.result, &self.failure, &stopped).ok_or(Exit::Failed)?;
+        question(&case).map_err(|error| self.signals.received().unwrap_or_else(|| fault(&error)))
+    }
+}

@@ -1,0 +1,56 @@
+//! `winstorm when`: from which moment on a failure was certain.
+
+use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
+use super::failed::{CODES, ChosenFailure};
+use super::files::apart_from;
+use super::run::SummaryFormat;
+use crate::explore::threads;
+use crate::report::{Folder, when_files, when_json, when_text};
+use clap::{Args, value_parser};
+use std::path::PathBuf;
+
+#[derive(Args, Debug)]
+#[command(after_help = CODES)]
+pub(super) struct WhenArguments {
+    #[command(flatten)]
+    chosen: ChosenFailure,
+    /// Moments up to the failure, equally far apart; up to ten more narrow the step down.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
+    moments: u32,
+    /// Runs from each moment.
+    #[arg(long, value_name = "N", default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
+    tries: u32,
+    /// Write the curve into this folder, as a chart and as JSON.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// What to print.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+pub(super) fn main(arguments: &WhenArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find()?;
+    let out = arguments.out.as_deref();
+    out.map_or(Ok(()), |out| apart_from(out, &failed.plan.files))?;
+    let folder = out.map(Folder::open_finished).transpose().map_err(|e| unwritten(&e))?;
+    let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} moments, {eta} to go");
+    let progress = |done: usize, all: usize| {
+        bar.set_length(all as u64);
+        bar.set_position(done as u64);
+    };
+    let curve =
+        failed.ask(|case| case.when((arguments.moments, arguments.tries), threads(), progress));
+    bar.finish_and_clear();
+    let curve = curve?;
+    match arguments.format {
+        SummaryFormat::Text => print_styled(&when_text(&failed.result, &curve, style()))?,
+        SummaryFormat::Json => print_json(&when_json(&failed.result, &curve))?,
+    }
+    if let Some(folder) = folder {
+        let files = folder
+            .replace(&when_files(&failed.result, &curve), Vec::new())
+            .map_err(|e| fault(&e))?;
+        files.iter().for_each(|file| eprintln!("written: {}", file.display()));
+    }
+    Ok(if curve.step().is_some() { Exit::Success } else { Exit::Failed })
+}

@@ -1,0 +1,32 @@
+//! `winstorm why`: what led to a failure, in words.
+
+use super::exit::{Exit, print_json, print_styled, style};
+use super::failed::{CODES, ChosenFailure};
+use super::run::SummaryFormat;
+use crate::report::{why_json, why_text};
+use clap::Args;
+
+#[derive(Args, Debug)]
+#[command(after_help = CODES)]
+pub(super) struct WhyArguments {
+    #[command(flatten)]
+    chosen: ChosenFailure,
+    /// Everything that happened to the hosts and objects of the failure, messages included.
+    #[arg(long)]
+    full: bool,
+    /// What to print.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+pub(super) fn main(arguments: &WhyArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find()?;
+    let why = failed.ask(|case| case.why())?;
+    match arguments.format {
+        SummaryFormat::Text => {
+            print_styled(&why_text(&failed.result, &why, arguments.full, style()))?
+        }
+        SummaryFormat::Json => print_json(&why_json(&failed.result, &why, arguments.full))?,
+    }
+    Ok(Exit::Success)
+}

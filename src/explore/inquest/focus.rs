@@ -1,0 +1,105 @@
+//! What a failure is about, and how near to that each thing is that happened.
+//!
+//! No condition has to say so: hosts and objects have one name everywhere, so those that the words of a failure
+//! mention are its subject.
+
+use super::case::Inquest;
+use super::chronicle::{Chronicle, Deed};
+use crate::base::ActorId;
+use crate::measure::{IncidentKind, mentions};
+use std::collections::BTreeSet;
+
+/// So many of the latest deeds about the objects say who else is involved.
+const INVOLVING_DEEDS: usize = 12;
+
+/// How near to a failure something is.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Nearness {
+    /// It is about the whole of a host that had to do with the failure's objects or hosts.
+    Involved,
+    /// It is about the whole of a host that the failure names.
+    Host,
+    /// It is about an object that the failure names.
+    Object,
+    /// And such a host did it, or got it.
+    Both,
+}
+
+pub(super) struct Focus {
+    objects: Vec<String>,
+    hosts: BTreeSet<ActorId>,
+    involved: BTreeSet<ActorId>,
+}
+
+impl Focus {
+    pub fn of(case: &Inquest<'_>, what: &str, chronicle: &Chronicle) -> Focus {
+        let condition = case.expectation().map_or("", |expect| &expect.condition.says);
+        let of_hosts =
+            chronicle.deeds.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
+        let known: BTreeSet<&String> = of_hosts.flat_map(|deed| &deed.incident.about).collect();
+        // What was found is nearer than what was asked for, which may be of all hosts.
+        let objects = [what, condition].into_iter().map(|text| {
+            Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
+        });
+        let hosts = [what, condition].into_iter().map(|text| {
+            let named =
+                case.plan.host_refs().filter(|&host| mentions(text, case.plan.name_of(host)));
+            BTreeSet::from_iter(named.map(|host| ActorId(host.0)))
+        });
+        let mut focus = Focus {
+            objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
+            hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
+            involved: BTreeSet::new(),
+        };
+        let near = chronicle
+            .deeds
+            .iter()
+            .rev()
+            .filter(|deed| focus.nearness(deed) >= Some(Nearness::Object));
+        focus.involved = near.take(INVOLVING_DEEDS).flat_map(parties).collect();
+        focus
+    }
+
+    /// `None` for what has nothing to do with it.
+    pub fn nearness(&self, deed: &Deed) -> Option<Nearness> {
+        let incident = &deed.incident;
+        let is_named = parties(deed).any(|party| self.hosts.contains(&party));
+        let is_about = |object: &String| match incident.about.is_empty() {
+            true => mentions(&incident.says, object),
+            false => incident.about.contains(object),
+        };
+        let is_whole = incident.about.is_empty() || self.objects.is_empty();
+        match self.objects.iter().any(is_about) {
+            true if is_named => Some(Nearness::Both),
+            true => Some(Nearness::Object),
+            false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
+                Some(Nearness::Object)
+            }
+            false if is_whole && is_named => Some(Nearness::Host),
+            false => {
+                (is_whole && self.involved.contains(&incident.actor)).then_some(Nearness::Involved)
+            }
+        }
+    }
+
+    /// Whether a fault or step touches hosts or objects of the failure, or may have: one without victims hits
+    /// the network.
+    pub fn is_touched_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+        let incident = &deed.incident;
+        let hosts = self.hosts.iter().chain(&self.involved).map(|&host| chronicle.name(host));
+        let mut names = hosts.chain(self.objects.iter().map(String::as_str));
+        incident.kind == IncidentKind::Fault && incident.about.is_empty()
+            || names.any(|name| {
+                mentions(&incident.says, name) || incident.about.iter().any(|it| it == name)
+            })
+    }
+}
+
+/// Who did it, and who got it or should have.
+fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
+    let others = deed.letter.iter().flat_map(|letter| {
+        let missed = letter.lost.iter().filter_map(|lost| lost.1);
+        letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
+    });
+    others.chain([deed.incident.actor])
+}
