@@ -1,0 +1,91 @@
+//! What makes two failures the same one: what broke, among hosts of which roles, in which phase of the run.
+//!
+//! Times, addresses and the numbers of hosts are no part of it: they differ from seed to seed.
+
+use crate::base::SimTime;
+use crate::measure::definition::slug;
+use crate::measure::{ExpectationResult, RunResult};
+use crate::scenario::Plan;
+use std::collections::BTreeSet;
+use std::fmt;
+
+/// Hosts of a breach that count: who did it, and to whom. Those named later are examples among many.
+const HOSTS_MAX: usize = 2;
+
+/// A kind of failure, shown as `one-holder/node/during-fault`; without roles if it names no host.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Fingerprint {
+    /// The short name of the rule, or the title of the expectation.
+    pub broken: String,
+    /// The first hosts that the breach names, without their numbers or letters: `desk`, `wins`.
+    pub roles: BTreeSet<String>,
+    /// How faults stood at that moment.
+    pub phase: FaultPhase,
+}
+
+/// How faults stand at a moment. Taking faults out of a run can only lead to a lesser phase.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum FaultPhase {
+    /// None has begun.
+    NoFault,
+    /// All that have begun are over.
+    AfterHeal,
+    /// One lasts.
+    DuringFault,
+}
+
+impl Fingerprint {
+    /// That of a failure of a run of this plan.
+    pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
+        let breach = failure.breach.as_ref();
+        let words = breach.map_or(&failure.detail, |breach| &breach.what);
+        let words = words.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
+        let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
+        let at = breach.map_or(result.sim_time, |breach| breach.at.since(SimTime::ZERO));
+        let at = at.as_secs_f64();
+        let begun = result.faults.iter().filter(|fault| fault.from <= at);
+        let phases = begun.map(|fault| match at <= fault.until {
+            true => FaultPhase::DuringFault,
+            false => FaultPhase::AfterHeal,
+        });
+        Fingerprint {
+            broken: breach.and_then(|it| it.rule.clone()).unwrap_or_else(|| failure.title()),
+            roles: hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect(),
+            phase: phases.max().unwrap_or(FaultPhase::NoFault),
+        }
+    }
+}
+
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/", slug(&self.broken))?;
+        if !self.roles.is_empty() {
+            write!(f, "{}/", Vec::from_iter(self.roles.iter().cloned()).join("+"))?;
+        }
+        f.write_str(match self.phase {
+            FaultPhase::NoFault => "no-fault",
+            FaultPhase::AfterHeal => "after-heal",
+            FaultPhase::DuringFault => "during-fault",
+        })
+    }
+}
+
+/// A host's name without what tells it from its like.
+fn role_of(name: &str) -> &str {
+    let is_digit = |c: char| c.is_ascii_digit();
+    match name.rsplit_once(['-', '_']) {
+        Some((stem, last)) if last.trim_matches(is_digit).len() <= 1 => stem,
+        _ => Some(name.trim_end_matches(is_digit)).filter(|stem| stem.len() > 1).unwrap_or(name),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_role_is_a_name_without_its_number_or_letter() {
+        let names = ["desk-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
+        assert_eq!(names.map(role_of), ["desk", "hub", "pc", "w95", "nt40", "file-server"]);
+    }
+}
