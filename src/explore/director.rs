@@ -8,7 +8,8 @@ use super::timeline::Timeline;
 use crate::base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
 use crate::measure::IncidentKind;
 use crate::scenario::{
-    Boot, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef, WorkloadRef,
+    Boot, DrawnFault, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef,
+    WorkloadRef,
 };
 use crate::sim::kernel::Kernel;
 use crate::sim::{World, kind};
@@ -110,11 +111,26 @@ impl Director {
         let host = HostRef(event.target.0);
         let mut stage = Stage { plan: &self.plan, world, sched, lasting: &mut self.lasting };
         match event.payload & !kind::INDEX {
-            kind::BOOT | kind::BACK => stage.boot(host),
+            kind::BOOT => {
+                if let Some(drawn) = &mut stage.lasting.drawn {
+                    drawn.boots.push((host, event.time));
+                }
+                stage.boot(host);
+            }
+            kind::BACK => stage.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
                 timeline.fault_moment(event.time, event.target, occurrence, IncidentKind::Fault);
+                if let Some(drawn) = &mut stage.lasting.drawn {
+                    let Occurrence { fault, from, until, .. } = *occurrence;
+                    drawn.faults.push(DrawnFault {
+                        fault,
+                        from,
+                        until,
+                        hosts: occurrence.hosts.clone(),
+                    });
+                }
                 if let Some(until) = occurrence.until {
                     let actor = stage.lasting.places.fault_actors[occurrence.fault.index()];
                     stage.sched.schedule(until, actor, kind::END | index as u32);
@@ -137,6 +153,9 @@ impl Director {
                 let workload = &self.plan.workloads[index].what;
                 let Some(place) = host.place_in(&workload.hosts) else { return };
                 let Some(work) = &workload.work else { return };
+                if let Some(drawn) = &mut stage.lasting.drawn {
+                    drawn.turn_to(WorkloadRef(index as u32));
+                }
                 let next = self.chances[index].draw(place, |stream| work(host, &mut stage, stream));
                 let now = stage.now();
                 let payload = index as u32;

@@ -9,7 +9,7 @@ use super::watch::Watch;
 use crate::base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
 use crate::measure::{Readings, RunResult};
 use crate::net::{Capture, Postmark};
-use crate::scenario::{EntryRef, HostRef, Occurrence, Plan};
+use crate::scenario::{DrawnStory, EntryRef, HostRef, Occurrence, Plan};
 use crate::sim::kernel::{self, Kernel};
 use crate::sim::trace::{self, Dispatched, Observer, RunTrace};
 use crate::sim::{World, kind};
@@ -35,6 +35,8 @@ pub struct RunOptions<'a> {
     pub tracers: Vec<&'a mut dyn Tracer>,
     /// Is told from time to time how far the run is; ends it early by returning false.
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
+    /// Gets what chance has made of faults, boots and workloads.
+    pub drawn: Option<&'a mut DrawnStory>,
     /// Is shown the world as the run leaves it.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
 }
@@ -150,6 +152,7 @@ fn run_observed<O: Observer>(
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
     director.skipped = options.skipped;
+    director.lasting.drawn = options.drawn.is_some().then(DrawnStory::default);
     director.schedule(&mut kernel, fork);
     watch.judging(&world, |judge, view| judge.begin(view));
     let mut running = Running { world, director, watch };
@@ -185,6 +188,9 @@ fn run_observed<O: Observer>(
     drop(running.world.net.set_capture(None));
     let (end, missing) = (at, end.since(at));
     let Running { world, mut director, mut watch } = running;
+    if let Some((wanted, drawn)) = options.drawn.take().zip(director.lasting.drawn.take()) {
+        *wanted = drawn;
+    }
     watch.probes.take(end, &world);
     watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);

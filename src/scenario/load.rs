@@ -119,7 +119,18 @@ pub fn load_sweep(
     overrides: &[String],
     varied: &[String],
 ) -> Result<SweepPlan, Mistakes> {
-    let (name, text, folder) = read_scenario(path)?;
+    load_text(path, read_scenario(path)?, overrides, varied)
+}
+
+/// Loads a text as if it stood in the file at `path`.
+pub(crate) fn load_text(
+    path: &Path,
+    text: String,
+    overrides: &[String],
+    varied: &[String],
+) -> Result<SweepPlan, Mistakes> {
+    let name = path.display().to_string();
+    let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
     let files = RefCell::new(vec![path.to_path_buf()]);
     let (plan, root) = checked(&name, &text, overrides, varied, &|file| {
         let (path, mut files) = (folder.join(file), files.borrow_mut());
@@ -135,6 +146,11 @@ pub fn load_sweep(
 }
 
 impl SweepPlan {
+    /// The document with what is set, and without what varies.
+    pub fn document(&self) -> &Table {
+        &self.base
+    }
+
     /// The scenario of one combination.
     ///
     /// # Errors
@@ -159,17 +175,15 @@ impl SweepPlan {
     }
 }
 
-/// Name, text and folder of a scenario file.
-fn read_scenario(path: &Path) -> Result<(String, String, PathBuf), Mistakes> {
+/// The text of a scenario file.
+fn read_scenario(path: &Path) -> Result<String, Mistakes> {
     let name = path.display().to_string();
-    let text = read_text(path).map_err(|why| {
+    read_text(path).map_err(|why| {
         let mut mistakes = Mistakes::new(&name, "", &[], &[]);
         let message = format!("cannot read the scenario: {why}");
         mistakes.add(Mistake::new(Span::default(), message));
         mistakes
-    })?;
-    let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-    Ok((name, text, folder))
+    })
 }
 
 fn read_text(path: &Path) -> Result<String, String> {

@@ -1,6 +1,7 @@
 //! The stage: a running world as the story of a scenario acts on it, with what lasts from one act to the
 //! next.
 
+use super::drawn::{DrawnStory, WorkDeed};
 use super::explain::hosts_in_words;
 use super::target::{Choose, HostTarget};
 use super::types::{HostRef, StepRef};
@@ -31,6 +32,8 @@ pub struct Lasting {
     pub places: Places,
     /// The run's chances.
     pub streams: Streams,
+    /// What has been drawn, if somebody wants to know.
+    pub drawn: Option<DrawnStory>,
     next_request: u32,
     /// The step that is being made, and whose requests are answered later.
     stepping: Option<StepRef>,
@@ -140,6 +143,20 @@ impl Stage<'_> {
         hosts
     }
 
+    /// A workload tells which entry of `list` (`step`, `fault`) would do what it has a host do `at` a moment:
+    /// see [`WorkDeed`]. `keys` gets the name of the host.
+    pub fn as_if(
+        &mut self,
+        list: &'static str,
+        at: SimTime,
+        host: HostRef,
+        keys: impl FnOnce(&str) -> String,
+    ) {
+        if let Some(drawn) = &mut self.lasting.drawn {
+            drawn.add(|| WorkDeed { at, list, keys: keys(self.plan.name_of(host)) });
+        }
+    }
+
     /// Says something of what came of the step.
     pub fn remark(&mut self, remark: impl Into<String>) {
         self.lasting.remarks.push(remark.into());
@@ -223,6 +240,7 @@ impl Lasting {
         Lasting {
             places,
             streams,
+            drawn: None,
             next_request: 1,
             stepping: None,
             asked_by: BTreeMap::new(),

@@ -141,11 +141,18 @@ fn churn(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         let mut next = Next::default();
         // Whoever is off, starting or frozen already is left alone.
         if stage.world.host(host.id()).life() == Life::On {
-            match clean {
-                true => stage.world.shut_down(host.id(), stage.sched),
-                false => stage.world.kill(host.id(), Death::PowerCut, stage.sched),
+            let back = (now + off).min(until);
+            if clean {
+                stage.world.shut_down(host.id(), stage.sched);
+                stage.as_if("step", now, host, |host| format!("shut_down = {host:?}"));
+                stage.as_if("step", back, host, |host| format!("boot = {host:?}"));
+            } else {
+                stage.world.kill(host.id(), Death::PowerCut, stage.sched);
+                let lasts = back.since(now).0;
+                let keys = |host: &str| format!("lasts = '{lasts}ns', power_cut = {host:?}");
+                stage.as_if("fault", now, host, keys);
             }
-            next.back = Some((now + off).min(until));
+            next.back = Some(back);
         }
         next.after = Some(off + stream.exponential(every));
         next
@@ -182,6 +189,9 @@ fn roaming(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
             if let Some(address) = stage.world.net.first_free(there) {
                 let moved = stage.world.roam(host.id(), there, address, stage.sched);
                 debug_assert!(moved.is_ok(), "a free address is free: {moved:?}");
+                let to = &stage.plan.subnets[there.index()].name;
+                let keys = |host: &str| format!("roam = {{ host = {host:?}, to = {to:?} }}");
+                stage.as_if("step", stage.now(), host, keys);
             }
         }
         Next { back: None, after: Some(stream.exponential(every).max(SimDuration(1))) }

@@ -77,11 +77,14 @@ pub(super) static WORKLOADS: &[Word<Workload>] = &[table_word(
     |build, table| {
         let (pace, request) = (WorkPace::read(build, table), request(build, table, "hosts"));
         let (pace, (hosts, domain, says)) = (pace?, request?);
+        let of = table.text("domain").map_or(String::new(), |name| format!(", domain = {name:?}"));
         let work = move |host, stage: &mut Stage<'_>, stream: &mut Stream| {
             if stage.now() >= pace.until {
                 return Next::default();
             }
             browse(host, domain, stage);
+            let keys = |host: &str| format!("browse = {{ host = {host:?}{of} }}");
+            stage.as_if("step", stage.now(), host, keys);
             Next { back: None, after: Some(pace.gap(stream)) }
         };
         let says = format!("{says}, {}", pace.in_words());

@@ -138,6 +138,12 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         let after = Some(pace.gap(stream));
         if let Some(&target) = targets.get(chosen) {
             stage.look_up(host, target, use_cache);
+            let plan = stage.plan;
+            stage.as_if("step", stage.now(), host, |host| {
+                let name =
+                    target.host.map_or(target.name.to_string(), |it| plan.name_of(it).into());
+                format!("lookup = {{ host = {host:?}, name = {name:?} }}")
+            });
         }
         Next { back: None, after }
     };
