@@ -2,7 +2,7 @@
 
 use super::fetch::{FetchFailure, FetchedList, SessionEvent};
 use super::profile::BrowserConfig;
-use crate::base::ByteRange;
+use crate::base::{ByteRange, SimDuration};
 use crate::wire::NetbiosName;
 use crate::wire::browse::FrameKind;
 use crate::wire::name_calls::{NameCall, NameReply};
@@ -90,6 +90,8 @@ pub enum BrowserObservation {
     Contest(ElectionTurn),
     /// These names are new in a list (true), or gone.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
+    /// As a master it has taken this server's announcement, with this period; that of a farewell is 0.
+    Announced(NetbiosName, SimDuration),
     /// It has fetched the lists of this browser, or has failed to.
     Fetched(NetbiosName, Result<(), FetchFailure>),
     /// As a master it has looked for the domain master in vain; in a workgroup there is none.
@@ -191,6 +193,8 @@ pub enum ElectionTurn {
     GivesUp,
     /// Nobody has outvoted it. It is master once it has the names.
     Won,
+    /// The host at this address refuses it a master's name.
+    Refused(Ipv4Addr),
 }
 
 /// The first thing in which two candidates differ (MS-BRWS 3.3.5.8).

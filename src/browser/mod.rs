@@ -19,6 +19,7 @@ pub mod fetch;
 mod host;
 mod io;
 mod list;
+mod planted;
 mod profile;
 mod topics;
 pub mod world;
@@ -29,6 +30,7 @@ pub use io::{
     ElectionCause, ElectionGround, ElectionTurn, ListKind,
 };
 pub use list::{BrowseEntry, BrowseList, KnownFrom};
+pub use planted::BrowserMistake;
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
 pub use topics::topic_of;
 

@@ -1,6 +1,7 @@
 //! What differs between browsers, as values. Numbers without a source are named as chosen.
 
 use super::fetch::SessionProfile;
+use super::planted::BrowserMistake;
 use crate::base::{DurationRange, SimDuration, profile};
 use crate::wire::NetbiosName;
 use crate::wire::browse::{BROWSER_VERSION_95, BROWSER_VERSION_NT, ServerType};
@@ -175,9 +176,6 @@ profile! {
         if nt5 { millis(12_000, 20_000) } else if dos { millis(50, 50) } else { millis(0, 0) };
     /// Whether a master that shuts down gets its call for an election out (MS-BRWS 3.3.7, note 62).
     elects_at_shutdown: bool = !samba;
-    /// Whether a master goes on as if it had not heard another. MS-BRWS 3.3.5.2 says so of those that are no
-    /// controllers; the Resource Kits and Q143153 do not, and no version has it here.
-    ignores_other_masters: bool = false;
     /// A master drafts one backup, and one more for every so many servers (Resource Kits).
     servers_per_backup: u32 = match version { Wfw => 16, W95 | W98 => 15, _ => 32 };
     /// But no more than these (MS-BRWS note 51).
@@ -236,12 +234,18 @@ profile! {
     stuck_after_refusal: bool = false;
     /// Between two searches of nmbd for a living master (measured).
     master_check: SimDuration = mins(5);
+    /// Mistakes that a scenario has planted.
+    planted: Vec<BrowserMistake> = Vec::new();
 }
 
 /// SessTimeout: how long a session may be silent (Q102981).
 const SESSION_TIMEOUT: SimDuration = secs(45);
 
 impl BrowserProfile {
+    pub(super) fn makes(&self, mistake: BrowserMistake) -> bool {
+        self.planted.contains(&mistake)
+    }
+
     pub(super) fn sessions(&self) -> SessionProfile {
         SessionProfile {
             smb1: self.smb1,

@@ -159,6 +159,14 @@ impl<T: Worded> Setting for T {
     }
 }
 
+/// Any number of words.
+impl<T: Worded> Setting for Vec<T> {
+    const WRITTEN: Written = Written::Only(Kind::List(&T::KIND));
+    fn read(node: &Item) -> Option<Vec<T>> {
+        node.items().iter().map(T::read).collect()
+    }
+}
+
 /// The word for a value.
 pub fn word_of<T: Worded>(value: T) -> &'static str {
     T::VALUES.iter().position(|known| *known == value).map_or("?", |place| T::WORDS[place])

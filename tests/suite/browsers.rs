@@ -202,8 +202,8 @@ fn two_masters_break_the_rule_only_once_they_have_met_and_stay() {
         format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "desk"] }}"#)
     };
     let (healed, lasting) = (cut("20min"), cut("59min"));
-    let stubborn =
-        ["files", "desk"].map(|host| format!("host.{host}.browser.ignores_other_masters=true"));
+    let stubborn = ["files", "desk"]
+        .map(|host| format!("host.{host}.browser.planted=['ignores-other-masters']"));
     for sets in [&[&*healed][..], &[&lasting, &stubborn[0], &stubborn[1]]] {
         let result = run("", sets);
         assert!(figure(&result, "browser.time_with_several_masters") > 1000.0);

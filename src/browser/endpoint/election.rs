@@ -9,6 +9,7 @@ use crate::base::SimDuration;
 use crate::browser::io::{
     BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionTurn,
 };
+use crate::browser::planted::BrowserMistake;
 use crate::browser::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, name_of};
 use crate::wire::{NetbiosName, Suffix};
@@ -68,6 +69,8 @@ impl BrowserTurn<'_> {
 
     pub fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
         let name = self.host.name;
+        let in_seconds = self.profile.makes(BrowserMistake::UptimeInSeconds);
+        let uptime_ms = if in_seconds { uptime_ms / 1000 } else { uptime_ms };
         let frame =
             ElectionRequest { version: VERSION, criteria, uptime_ms, unused: 0, name: name.base() };
         self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));

@@ -6,8 +6,9 @@ use super::turn::BrowserTurn;
 use crate::base::{SimDuration, SimTime};
 use crate::browser::datagram::{DatagramRoute, MailslotMessage};
 use crate::browser::fetch::ServerEntry;
-use crate::browser::io::ListKind;
+use crate::browser::io::{BrowserObservation, ListKind};
 use crate::browser::list::{BrowseEntry, KnownFrom};
+use crate::browser::planted::BrowserMistake;
 use crate::wire::browse::{
     BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
 };
@@ -24,8 +25,11 @@ impl BrowserTurn<'_> {
     /// Takes an announcement into a list.
     pub fn list(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
         let ServerAnnouncement { os_version, server_type, comment, .. } = *said;
+        let name = said.name.name(Suffix::WORKSTATION);
+        let period = SimDuration::from_millis(said.period_ms.into());
         if server_type == ServerType::NONE {
-            return self.change(kind, |list| list.remove(said.name.name(Suffix::WORKSTATION)));
+            self.tell_announced(kind, name, SimDuration::ZERO);
+            return self.change(kind, |list| list.remove(name));
         }
         if comment.len() > self.profile.comment_max.into() || said.name.text().is_empty() {
             return;
@@ -33,13 +37,28 @@ impl BrowserTurn<'_> {
         let expires = match said.period_ms {
             // To nmbd that is no whole second, and a life of 0 has no end (measured).
             ..1000 if self.profile.nmbd => SimTime::MAX,
-            period => self.now.time + SimDuration::from_millis(period.into()) * PERIODS_KEPT,
+            _ if self.profile.makes(BrowserMistake::PeriodInSeconds) => {
+                self.now.time + period * 1000 * PERIODS_KEPT
+            }
+            _ if self.profile.makes(BrowserMistake::ExpiresAfterOnePeriod) => {
+                self.now.time + period
+            }
+            _ => self.now.time + period * PERIODS_KEPT,
         };
         let entry = ServerEntry { name: said.name.text(), os_version, server_type, comment };
         let most = self.profile.entries_max;
         self.change(kind, |list| {
             list.put(BrowseEntry::new(entry, KnownFrom::Subnet, expires), most)
         });
+        if self.servers().get(name).is_some() {
+            self.tell_announced(kind, name, period);
+        }
+    }
+
+    fn tell_announced(&mut self, kind: ListKind, name: NetbiosName, period: SimDuration) {
+        if kind == ListKind::Servers && self.is_master() && name != self.host.name {
+            self.observe(BrowserObservation::Announced(name, period));
+        }
     }
 
     /// Drops what is too old.

@@ -16,6 +16,7 @@ pub(super) use turn::BrowserTurn;
 use super::datagram::{DatagramInput, DatagramOutput, MailslotMessage, NameHolders};
 use super::fetch::FetchFailure;
 use super::io::{BrowserEvent, ListKind};
+use super::planted::BrowserMistake;
 use super::topics::topic_of;
 use crate::base::{Machine, Outbox, SimTime, earliest};
 use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, name_of};
@@ -116,7 +117,9 @@ impl BrowserTurn<'_> {
         match *frame {
             HostAnnouncement(said) | LocalMasterAnnouncement(said) if self.is_master() => {
                 self.heard_server(&said, message);
-                if is_master(said.server_type) && !self.profile.ignores_other_masters {
+                if is_master(said.server_type)
+                    && !self.profile.makes(BrowserMistake::IgnoresOtherMasters)
+                {
                     self.heard_rival(&said, message);
                 }
             }

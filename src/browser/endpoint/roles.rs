@@ -8,6 +8,7 @@ use crate::browser::io::{
     BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionTurn, ListKind,
 };
 use crate::browser::list::KnownFrom;
+use crate::browser::planted::BrowserMistake;
 use crate::browser::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
     BrowseFrame, RESET_CLEAR_ALL, RESET_STOP_MASTER, ServerAnnouncement, ServerType,
@@ -198,6 +199,7 @@ impl BrowserTurn<'_> {
         if !is_needed || !self.master_names().contains(&name) {
             return;
         }
+        self.observe(BrowserObservation::Contest(ElectionTurn::Refused(by)));
         self.step_down();
         self.own.election.refusals = self.own.election.refusals.saturating_add(1);
         if !self.profile.nmbd {
@@ -249,7 +251,9 @@ impl BrowserTurn<'_> {
 
     /// It is not the master, nor about to be. Who always keeps a list is a backup then.
     pub fn step_down(&mut self) {
-        self.release_names();
+        if !(self.is_master() && self.profile.makes(BrowserMistake::LoserKeepsName)) {
+            self.release_names();
+        }
         let role = match self.own.role {
             BrowserRole::Master | BrowserRole::Potential if self.keeps_list() => {
                 BrowserRole::Backup

@@ -36,7 +36,7 @@ const OF_BROWSERS: &[&str] = &[
     "preferred_master",
     "os_level",
     "master_periodicity",
-    "ignores_other_masters",
+    "planted",
     "max_ttl",
     "asks_controllers",
     "comment_max",

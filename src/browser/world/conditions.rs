@@ -3,7 +3,7 @@
 use super::frames::CountedFrames;
 use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost};
 use super::plan::{Browses, Whereabouts};
-use super::rule::{MasterWitness, SeveralMasters};
+use super::rules::{BrowserWitness, SeveralMasters};
 use super::service::{lists, posts};
 use super::targets::{browsers_in, group, named_browsers, place_in};
 use super::telling::{electorate_in_words, role_in_words};
@@ -295,7 +295,7 @@ fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let told = which.clone();
     let stretch = Stretch {
         judge: Box::new(move |view, within| {
-            let sent = view.seen::<MasterWitness>().map_or(0, |it| it.sent.within(&which, within));
+            let sent = view.seen::<BrowserWitness>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
         }),

@@ -1,5 +1,5 @@
 //! Browsers and datagrams to names in scenarios: the service of a host and its words, what people do with it,
-//! what is expected and measured of it, and the rule of one master.
+//! what is expected and measured of it, and its rules.
 
 mod checks;
 mod conditions;
@@ -11,7 +11,7 @@ mod overhearing;
 mod plan;
 mod ports;
 mod registry;
-mod rule;
+mod rules;
 mod service;
 mod sessions;
 mod setup;
@@ -39,12 +39,13 @@ pub static BROWSERS: Protocol = Protocol {
         (&["server_string", "srvcomment"], &["comment"]),
         (&["net_view", "smbtree"], &["browse", "browsing"]),
         (&["elect", "election"], &["force_election"]),
+        (&["ignores_other_masters"], &["planted"]),
         (&["one_master"], &["master_browsers"]),
     ],
     setup: Some(&setup::BrowserSetup),
     checks: &[checks::check],
     watching: Watching {
-        witness: rule::witness,
+        witness: rules::witness,
         watcher: watch::begin,
         measures: &[(Heading::Names, watch::requests::MEASURES), (Heading::Names, watch::MEASURES)],
         ranks: &[
@@ -56,7 +57,7 @@ pub static BROWSERS: Protocol = Protocol {
         charts: &watch::CHARTS,
         events: telling::events,
         rules: Some(Ruling {
-            title: rule::TITLE,
+            title: rules::TITLE,
             apply_to: |plan| plan.browsers().next().is_some(),
             breaches: &watch::BREACHES,
         }),

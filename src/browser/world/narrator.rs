@@ -57,6 +57,7 @@ impl Narrator for BrowserNarrator {
             AtBrowser::Post(_)
             | AtBrowser::Election(..)
             | AtBrowser::Sent(..)
+            | AtBrowser::Announced(..)
             | AtBrowser::Heard(..)
             | AtBrowser::Listed(..)
             | AtBrowser::NoDomainMaster

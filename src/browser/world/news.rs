@@ -1,5 +1,6 @@
 //! What simulated browsers tell those who watch.
 
+use crate::base::SimDuration;
 use crate::browser::fetch::FetchFailure;
 use crate::browser::{BrowseFailure, BrowserRole, ElectionCause, ElectionTurn, ListKind};
 use crate::net::{InterfaceId, SubnetId};
@@ -59,6 +60,8 @@ pub(super) enum AtBrowser {
     Heard(FrameKind, std::net::Ipv4Addr),
     /// It has fetched the lists of this browser, or has failed to.
     Fetched(NetbiosName, Result<(), FetchFailure>),
+    /// It is master, and has taken this server's announcement, with this period; that of a farewell is 0.
+    Announced(NetbiosName, SimDuration),
     /// These names are new in a list (true), or gone; it may have been told before.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
 }
@@ -86,8 +89,8 @@ pub(super) struct SessionBytes(pub usize);
 
 impl News for SessionBytes {}
 
-/// Two masters have outlasted their election.
+/// A rule of browsers was broken.
 #[derive(Debug)]
-pub(super) struct TwoMastersStay;
+pub(super) struct BrowserRuleBroken;
 
-impl News for TwoMastersStay {}
+impl News for BrowserRuleBroken {}

@@ -1,6 +1,6 @@
 //! Ports 138 and 139 of a simulated host: [`BrowserHost`] on the simulated network, beside the host's NetBT.
 
-use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost, Electorate};
+use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, Electorate};
 use super::overhearing::Overhearing;
 use super::plan::BrowserPlan;
 use super::registry::configured;
@@ -53,6 +53,17 @@ struct BoundAdapter {
 pub(super) fn posts(host: HostRef, world: &World) -> impl Iterator<Item = &BrowserPost> {
     let service = world.host(host.id()).service::<BrowserService>();
     service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.post.as_ref())
+}
+
+/// What one browser is now.
+pub(super) fn post_at((host, adapter): BrowserId, world: &World) -> Option<&BrowserPost> {
+    world.host(host).service::<BrowserService>()?.adapters.get(usize::from(adapter))?.post.as_ref()
+}
+
+/// The servers that a browser lists, if it is master.
+pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
+    post_at(id, world).filter(|post| post.is_master())?;
+    world.host(id.0).service::<BrowserService>()?.machine.as_ref()?.list(id.1, ListKind::Servers)
 }
 
 /// The lists of one kind that a host keeps, one for each adapter on which it is master or backup.
@@ -189,6 +200,7 @@ impl BrowserService {
             }
             BrowserObservation::Listed(kind, changes) => AtBrowser::Listed(kind, changes),
             BrowserObservation::Fetched(from, outcome) => AtBrowser::Fetched(from, outcome),
+            BrowserObservation::Announced(name, period) => AtBrowser::Announced(name, period),
             BrowserObservation::Sent(kind, bytes) => AtBrowser::Sent(kind, bytes),
         };
         desk.tell_news(BrowserNews(adapter, news));

@@ -75,6 +75,7 @@ pub(crate) fn turn_in_words(turn: ElectionTurn, domain: &str) -> String {
         ElectionTurn::GivesUp => {
             format!("gives the election of {domain} up: its rival does not yield")
         }
+        ElectionTurn::Refused(by) => format!("is refused the master's name of {domain} by {by}"),
         ElectionTurn::Won => format!("has won the election of {domain}"),
     }
 }

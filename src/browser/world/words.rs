@@ -1,6 +1,6 @@
 //! What a scenario file can say of a host's browser service.
 
-use crate::browser::{BrowserProfile, MaintainServerList};
+use crate::browser::{BrowserMistake, BrowserProfile, MaintainServerList};
 use crate::scenario::document::Item;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Brought, Spec, key, spec};
@@ -8,6 +8,14 @@ use crate::scenario::parameters::{Parameters, Setting, Written, parameters, word
 use crate::wire::datagram::DatagramFlags;
 
 words! { MaintainServerList { "auto" => Auto, "yes" => Yes, "no" => No } }
+
+words! { BrowserMistake {
+    "uptime-in-seconds" => UptimeInSeconds,
+    "ignores-other-masters" => IgnoresOtherMasters,
+    "loser-keeps-name" => LoserKeepsName,
+    "period-in-seconds" => PeriodInSeconds,
+    "expires-after-one-period" => ExpiresAfterOnePeriod,
+} }
 
 pub(super) static KEYS: &[Brought] = &[Brought {
     to: "a host",
@@ -66,7 +74,6 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         opens_with_empty_frame: Switch, "Whether its own elections begin with a frame that cannot win.";
         first_master_announcement, "From having a master's names to saying so.";
         elects_at_shutdown: Switch, "Whether a master that shuts down calls for an election.";
-        ignores_other_masters: Switch, "Whether a master goes on as if it had not heard another.";
         servers_per_backup: Number(1, 100_000), "A master drafts one more backup for so many servers.";
         backups_max: Number(0, 255), "Backups that a master drafts at most.";
         draft_after: Duration, "How long it is master before it drafts any.";
@@ -87,6 +94,7 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         hears_twice: Switch, "Whether nmbd handles each broadcast twice (`nmbd bind explicit broadcast`).";
         stuck_after_refusal: Switch, "Whether an nmbd that was refused the 1D name never claims it again.";
         master_check: Interval, "Between two searches of nmbd for a living master.";
+        planted, "Mistakes to plant, for the rules to catch: see docs/planted.md.";
     }
     within {
         datagram_flags = |p| &mut p.datagram_flags.insert(DatagramFlags(0)).0, Number(0, 255),

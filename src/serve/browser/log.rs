@@ -24,6 +24,7 @@ pub(super) fn observed(observation: &BrowserObservation) {
             let about = about.map_or(String::new(), |name| format!(" ({})", name.text()));
             warn!("event {}: {}{about}", event as u16, log_entry(event).words);
         }
+        BrowserObservation::Announced(name, _) => debug!("hears {} announce itself", name.text()),
         BrowserObservation::Sent(kind, _) => debug!("sends {}", word_of(kind)),
         BrowserObservation::Listed(list, ref changes) => {
             let what = if list == ListKind::Servers { "server" } else { "workgroup" };

@@ -6,7 +6,7 @@ mod lists;
 mod masters;
 pub(super) mod requests;
 
-use super::news::{AtBrowser, BrowserId, BrowserNews, Electorate, SessionBytes, TwoMastersStay};
+use super::news::{AtBrowser, BrowserId, BrowserNews, BrowserRuleBroken, Electorate, SessionBytes};
 use super::plan::Browses;
 use super::telling::{cause_in_words, change_in_words, electorate_in_words};
 use crate::base::SimTime;
@@ -46,7 +46,7 @@ measures! {
     FAILED_FETCHES = "browser.failed_fetches", "1", Less, Lists,
         "How often a browser could not fetch the lists of another.";
     BREACHES = "browser.breaches", "1", Less, Lists,
-        "How often two masters of a subnet stayed so after one had heard of the other and elections had settled.";
+        "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
     FRAMES = "browser.frames.FRAME", "1", Neither, Lists,
         "Browser frames of this kind that were sent.";
     BYTES = "browser.bytes.FRAME", "bytes", Less, Lists,
@@ -105,7 +105,7 @@ impl Watcher for BrowserWatch {
             self.requests.told(at, host, news);
         } else if let Some(SessionBytes(bytes)) = what.news() {
             self.fetch_bytes += *bytes as u64;
-        } else if let Some(TwoMastersStay) = what.news() {
+        } else if let Some(BrowserRuleBroken) = what.news() {
             self.breaches += 1;
         } else if let What::Paused(stands_still) = *what {
             self.census.paused(at, host, stands_still);
@@ -174,6 +174,7 @@ impl BrowserWatch {
             }
             AtBrowser::Listed(ListKind::Domains, _)
             | AtBrowser::Contest(..)
+            | AtBrowser::Announced(..)
             | AtBrowser::Heard(..) => {}
             AtBrowser::Listed(ListKind::Servers, ref changes) => {
                 self.census.listed(at, id, changes)
