@@ -1,7 +1,8 @@
 //! The options that choose one run: the same for every command that is about one.
 
 use super::exit::{Exit, refused, tell};
-use crate::scenario::{Plan, SMALL, load_file};
+use crate::base::SimTime;
+use crate::scenario::{Plan, SMALL, load_file, parse_moment};
 use clap::Args;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -48,4 +49,15 @@ impl ChosenRun {
 /// The override that gives the scenario its seed.
 pub(super) fn sets_seed(overrides: &[String]) -> Option<&String> {
     overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
+}
+
+/// The moment of a run that an option names.
+pub(super) fn moment(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
+    let why = match parse_moment(text) {
+        Err(why) => why,
+        Ok(SimTime::ZERO) => "nothing would have happened".to_string(),
+        Ok(at) if at <= SimTime::ZERO + plan.duration => return Ok(at),
+        Ok(_) => format!("the run ends after {}", plan.duration),
+    };
+    Err(mistake!("{option} {text}: {why}"))
 }

@@ -36,6 +36,7 @@ mod replay;
 mod run;
 mod schema;
 mod serve;
+mod show;
 mod signals;
 mod status;
 mod sweep;
@@ -78,6 +79,8 @@ enum Command {
     Diff(diff::DiffArguments),
     /// Find the moment from which on a failure was certain.
     When(when::WhenArguments),
+    /// Show what hosts hold at a moment: records, names, groups, leases, queues.
+    Show(show::ShowArguments),
     /// Find every mistake in scenario files; nothing runs.
     Check(check::CheckArguments),
     /// Show the expanded plan of a scenario; nothing runs.
@@ -126,6 +129,7 @@ pub fn main() -> ExitCode {
         Command::Why(arguments) => why::main(&arguments),
         Command::Diff(arguments) => diff::main(&arguments),
         Command::When(arguments) => when::main(&arguments),
+        Command::Show(arguments) => show::main(&arguments),
         Command::Check(arguments) => check::main(&arguments),
         Command::Explain(arguments) => explain::main(&arguments),
         Command::Measures(arguments) => measures::main(&arguments),

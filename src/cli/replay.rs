@@ -2,6 +2,7 @@
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database};
+use crate::measure::sweep::VERSION;
 use crate::serve::{Recording, ReplayVerdict, Replayed, replay};
 use clap::Args;
 use std::fs::File;
@@ -26,9 +27,15 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
         ])?;
         new_database(path)?;
     }
-    let replayed = Recording::read(&arguments.file)
-        .and_then(replay)
-        .map_err(|error| mistake!("{}: {error}", arguments.file.display()))?;
+    let unfit = |error| mistake!("{}: {error}", arguments.file.display());
+    let recording = Recording::read(&arguments.file).map_err(unfit)?;
+    let made_by = recording.header.program.clone();
+    let replayed = replay(recording).map_err(unfit)?;
+    if made_by != VERSION {
+        eprintln!(
+            "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer otherwise"
+        );
+    }
     if replayed.other_config {
         eprintln!("note: this program makes another configuration of the recorded settings");
     }

@@ -1,16 +1,16 @@
 //! `winstorm run`: one scenario, one seed, judged and shown.
 
 use super::capture::CaptureFile;
-use super::chosen::ChosenRun;
+use super::chosen::{ChosenRun, moment};
 use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
 use super::files::apart_from;
 use super::signals::Signals;
-use super::trace::TraceFile;
+use super::trace::TraceFiles;
 use crate::base::SimTime;
-use crate::explore::{Inquest, RunOptions, TraceLine, exports, first_difference, run};
+use crate::explore::{Inquest, RunOptions, exports, first_difference, run};
 use crate::measure::RunResult;
 use crate::report::{self, Extras, Folder};
-use crate::scenario::{HostRef, Plan, parse_moment};
+use crate::scenario::{HostRef, Plan};
 use crate::sim::World;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -29,7 +29,7 @@ pub(super) struct RunArguments {
     /// Write report, charts, measures and summary into this folder.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Write every event to events.jsonl in the output folder.
+    /// Write every event in words to events.jsonl in the output folder, and to trace.perfetto.json.
     #[arg(long, requires = "out")]
     trace: bool,
     /// Write every packet to packets.pcapng in the output folder, for Wireshark.
@@ -54,7 +54,8 @@ pub(super) enum SummaryFormat {
 
 pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let plan = arguments.chosen.load()?;
-    let until = arguments.until.as_deref().map(|text| until(text, &plan)).transpose()?;
+    let until =
+        arguments.until.as_deref().map(|text| moment("--until", text, &plan)).transpose()?;
     let asked = asked_hosts(&arguments.registry, &plan)?;
     arguments.out.as_deref().map_or(Ok(()), |out| apart_from(out, &plan.files))?;
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
@@ -69,9 +70,8 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let out = |wanted: bool| folder.as_ref().filter(|_| wanted);
     let capture = out(arguments.pcap).map(|folder| CaptureFile::create(folder, &plan));
     let capture = capture.transpose().map_err(|e| fault(&e))?;
-    let trace = out(arguments.trace).map(TraceFile::create);
+    let trace = out(arguments.trace).map(|folder| TraceFiles::create(folder, &plan));
     let mut trace = trace.transpose().map_err(|e| fault(&e))?;
-    let mut line = trace.as_mut().map(|trace| |line: &TraceLine<'_>| trace.line(line));
     let end = until.map_or(plan.duration, |at| at.since(SimTime::ZERO));
     let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} to go");
     let mut progress = |at: SimTime| {
@@ -82,7 +82,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         seed: arguments.chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
-        tracers: line.iter_mut().map(|line| line as _).collect(),
+        tracers: trace.iter_mut().map(|trace| trace as _).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
@@ -90,7 +90,8 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let mut result = run(&name, &plan, options).map_err(|e| fault(&e))?;
     result.overrides = arguments.chosen.overrides();
     bar.finish_and_clear();
-    let pending = [capture.map(CaptureFile::finish), trace.map(TraceFile::finish)];
+    let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
+    pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
     let wall_s = Some(started.elapsed().as_secs_f64());
 
     let stopped = || signals.received().is_some();
@@ -99,7 +100,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     // Who does not want to wait for the cause still gets the result.
     result.why = case.and_then(|case| case.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
-        let pending = pending.into_iter().flatten().collect::<Result<_, _>>()?;
+        let pending = pending.into_iter().collect::<Result<_, _>>()?;
         folder.replace(&[report::render_all(&result, wall_s), exported].concat(), pending)
     });
     // What the run came to is said even if it cannot be kept.
@@ -117,16 +118,6 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         twice(arguments, &name, &plan, until, &result)?;
     }
     Ok(result.verdict().into())
-}
-
-fn until(text: &str, plan: &Plan) -> Result<SimTime, Exit> {
-    let why = match parse_moment(text) {
-        Err(why) => why,
-        Ok(SimTime::ZERO) => "nothing would have happened".to_string(),
-        Ok(at) if at <= SimTime::ZERO + plan.duration => return Ok(at),
-        Ok(_) => format!("the run ends after {}", plan.duration),
-    };
-    Err(mistake!("--until {text}: {why}"))
 }
 
 /// The hosts whose registries are asked for.

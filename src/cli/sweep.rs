@@ -13,7 +13,7 @@ use crate::measure::FaultSpan;
 use crate::measure::figures::so_many;
 use crate::measure::sweep::Sweep;
 use crate::report::{self, Extras, Folder, OutputError, RowWriter, take_rows};
-use crate::scenario::load_sweep;
+use crate::scenario::{load_sweep, parse_interval};
 use clap::Args;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -32,9 +32,15 @@ pub(super) struct SweepArguments {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The seeds, both ends included: `1..1000`, or one seed.
-    #[arg(long, value_name = "A..B")]
-    seeds: String,
+    /// The seeds, both ends included: `1..1000`, or one seed. With --budget and without this: from 1 on.
+    #[arg(long, value_name = "A..B", required_unless_present = "budget")]
+    seeds: Option<String>,
+    /// End after this time, `10min`, with the seed that is under way.
+    #[arg(long, value_name = "TIME", conflicts_with = "shard")]
+    budget: Option<String>,
+    /// End with the first seed that fails.
+    #[arg(long, conflicts_with = "shard")]
+    until_failure: bool,
     /// Try these values, instead of those the file gives: `link.wan.delay=5ms,50ms`; or of its named
     /// alternatives only these: `design=pair,both`.
     #[arg(long, value_name = "PATH=V1,V2")]
@@ -63,7 +69,13 @@ pub(super) struct SweepArguments {
 }
 
 pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
-    let seeds = seeds(&arguments.seeds).map_err(|why| usage("--seeds", &arguments.seeds, &why))?;
+    let given = arguments.seeds.as_deref();
+    let seeds =
+        given.map(|text| seeds(text).map_err(|why| usage("--seeds", text, &why))).transpose()?;
+    let budget = arguments.budget.as_deref();
+    let budget = budget
+        .map(|text| parse_interval(text).map_err(|why| usage("--budget", text, &why)))
+        .transpose()?;
     let shard = arguments.shard.as_deref();
     let shard = shard.map(|text| part(text).map_err(|why| usage("--shard", text, &why)));
     let shard = shard.transpose()?;
@@ -77,17 +89,28 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
     }
     let plan = load_sweep(&arguments.file, &arguments.set, &arguments.vary).map_err(refused)?;
     tell(&plan.plan.notes);
+    let seeds = seeds.unwrap_or(1..=RUNS_MAX / plan.combinations.len() as u64);
     let count = (seeds.end() - seeds.start()).saturating_add(1);
     if count.saturating_mul(plan.combinations.len() as u64) > RUNS_MAX {
         let settings = plan.combinations.len();
         let each = if settings == 1 { String::new() } else { format!("with {settings} settings ") };
         let why = format!("{each}more than {RUNS_MAX} runs");
-        return Err(usage("--seeds", &arguments.seeds, &why));
+        return Err(usage("--seeds", given.unwrap_or_default(), &why));
     }
     let name = arguments.file.display().to_string();
     let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
+    #[expect(
+        clippy::disallowed_types,
+        reason = "it decides how many runs there are, and nothing in one"
+    )]
+    let started = std::time::Instant::now();
+    let is_spent =
+        || budget.is_some_and(|budget| started.elapsed().as_nanos() >= budget.nanos().into());
+    let enough = |sweep: &Sweep| is_spent() || arguments.until_failure && has_just_failed(sweep);
+    let may_end_early = budget.is_some() || arguments.until_failure;
     let options = SweepOptions {
+        enough: may_end_early.then_some(&enough),
         scenario: &name,
         overrides: &arguments.set,
         varied: &arguments.vary,
@@ -100,14 +123,15 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
     let folder = Folder::open(&arguments.out).map_err(|e| unwritten(&e))?;
     let mut begun = begin_sweep(&plan, &options).map_err(broken)?;
     let mut rows = Rows::go_on(&folder, &mut begun)?;
-    #[expect(clippy::disallowed_types, reason = "how long it took here, shown and never used")]
-    let started = std::time::Instant::now();
-    let bar = progress_bar(begun.planned(), "{wide_bar} {pos} of {len} runs, {msg}{eta} to go")
-        .with_position(begun.rows.len() as u64);
+    let template = match budget {
+        None => "{wide_bar} {pos} of {len} runs, {msg}{eta} to go",
+        Some(_) => "{pos} runs, {msg}{elapsed}",
+    };
+    let bar = progress_bar(begun.planned(), template).with_position(begun.rows.len() as u64);
     let (mut failed, mut kept) = (0u64, Ok(()));
     let swept = sweep(&plan, &options, begun, |sweep, faults| {
         bar.inc(1);
-        failed += u64::from(sweep.rows.last().is_some_and(|row| !row.failures.is_empty()));
+        failed += u64::from(has_just_failed(sweep));
         if failed > 0 {
             bar.set_message(format!("{failed} failed, "));
         }
@@ -122,6 +146,9 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         eprintln!("what was written is kept: the same command goes on with it");
         return Err(fault(&error));
     }
+    if is_spent() && swept.seeds != options.seeds {
+        eprintln!("the budget is spent after seed {}", swept.seeds.end());
+    }
     tell_of_twins(&swept);
     let again = || report::sweep_command(&swept, shard, &arguments.measure, &arguments.out);
     let extras = Extras {
@@ -130,14 +157,19 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         ..Extras::default()
     };
     write_and_show(&swept, &arguments.measure, &folder, arguments.format, extras)?;
-    if let Some(exit) = signals.received().filter(|_| swept.missing() > 0) {
-        return Ok(exit);
+    let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
+    if interrupted.is_none() || may_end_early {
+        rows.remove(&folder)?;
     }
-    rows.remove(&folder)?;
+    interrupted.map_or(Ok(()), Err)?;
     Ok(match of_sweep(&swept) {
         Exit::Failed | Exit::NotJudged if arguments.exit_zero => Exit::Success,
         exit => exit,
     })
+}
+
+fn has_just_failed(sweep: &Sweep) -> bool {
+    sweep.rows.last().is_some_and(|row| !row.failures.is_empty())
 }
 
 fn broken(error: SweepError) -> Exit {

@@ -1,53 +1,94 @@
-//! `--trace`: every dispatched event as a line of JSON, with its cause.
+//! `--trace`: every dispatched event as a line of JSON, with its cause and its content; and the same for
+//! Perfetto. `docs/trace.md` has the formats.
 
-use crate::explore::TraceLine;
-use crate::report::{Folder, OutputError, PendingFile};
+use crate::base::{ActorId, SimTime};
+use crate::explore::{TraceLine, Tracer, packet_in_words};
+use crate::measure::FaultSpan;
+use crate::net::Postmark;
+use crate::report::{Folder, OutputError, PendingFile, PerfettoWriter};
+use crate::scenario::Plan;
 use crate::sim::kind::kind_of;
 use serde::Serialize;
+use serde_json::{Value, json};
 use std::io::{self, Write};
 
-/// The file's name in the output folder.
-pub(super) const FILE: &str = "events.jsonl";
+/// The names of the files in the output folder.
+const EVENTS: &str = "events.jsonl";
+const PERFETTO: &str = "trace.perfetto.json";
 
-/// The trace being written.
-pub(super) struct TraceFile {
-    file: PendingFile,
+/// The traces being written.
+pub(super) struct TraceFiles<'a> {
+    plan: &'a Plan,
+    actors: Vec<String>,
+    events: PendingFile,
+    perfetto: PerfettoWriter<PendingFile>,
+    /// The first error, which is kept for the end.
     failed: Option<io::Error>,
 }
 
 #[derive(Serialize)]
 struct EventJson<'a> {
-    /// Its number in the run, from 0.
     n: u64,
     time_ns: u64,
-    /// `lane.sequence`: the event's identity, and who caused it.
     id: String,
     caused_by: &'a str,
     on: &'a str,
     kind: &'a str,
     index: u32,
-    /// The sequences of `on` that this event handed out: their events have it as their cause.
     causes: [u64; 2],
-    /// What is worth telling of it, as the timeline says it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    says: Vec<String>,
+    takes: Vec<Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    incidents: Vec<Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    sends: Vec<Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    loses: Vec<Value>,
 }
 
-impl TraceFile {
-    /// Begins the trace in `folder`.
-    ///
-    /// # Errors
-    /// The file cannot be created.
-    pub(super) fn create(folder: &Folder) -> Result<TraceFile, OutputError> {
-        Ok(TraceFile { file: folder.create(FILE)?, failed: None })
+impl<'a> TraceFiles<'a> {
+    /// Begins the traces in `folder`.
+    pub(super) fn create(folder: &Folder, plan: &'a Plan) -> Result<TraceFiles<'a>, OutputError> {
+        let events = folder.create(EVENTS)?;
+        let perfetto =
+            PerfettoWriter::new(folder.create(PERFETTO)?).map_err(|error| events.error(error))?;
+        Ok(TraceFiles { plan, actors: Vec::new(), events, perfetto, failed: None })
     }
 
-    /// Writes one event; the first error is kept for the end.
-    pub(super) fn line(&mut self, line: &TraceLine<'_>) {
-        if self.failed.is_some() {
-            return;
+    fn write(&mut self, line: &TraceLine<'_>) -> io::Result<()> {
+        let (event, name) =
+            (&line.dispatched.event, |actor: ActorId| &self.actors[actor.0 as usize]);
+        let (mut takes, mut sends, mut loses, mut incidents) =
+            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        for mark in line.postmarks {
+            match *mark {
+                Postmark::Taken { message, by } => {
+                    self.perfetto.taken(event.time, message, by)?;
+                    takes.push(json!({ "message": message, "by": name(by) }));
+                }
+                Postmark::Sent { message, by, to, ref header, ref payload } => {
+                    let words = packet_in_words(self.plan, header, payload);
+                    self.perfetto.sent(event.time, message, by, &words)?;
+                    sends.push(json!({
+                        "message": message, "by": name(by), "to": to.map(name), "bytes": payload.len(),
+                        "source": header.source, "destination": header.destination,
+                        "label": words.label, "says": words.says, "about": words.about,
+                        "transaction": words.transaction.map(|key| format!("{key:016x}")),
+                    }));
+                }
+                Postmark::Lost { message, cause, missed_by } => {
+                    self.perfetto.lost(event.time, message, cause)?;
+                    let (cause, missed_by) = (cause.to_string(), missed_by.map(name));
+                    loses.push(
+                        json!({ "message": message, "cause": cause, "missed_by": missed_by }),
+                    );
+                }
+            }
         }
-        let event = &line.dispatched.event;
+        for it in line.incidents {
+            self.perfetto.incident(it)?;
+            incidents.push(json!({ "by": name(it.actor), "kind": it.kind, "says": it.says, "about": it.about }));
+        }
         let (kind, index) = kind_of(event.payload);
         let line = EventJson {
             n: line.dispatched.ordinal,
@@ -58,22 +99,38 @@ impl TraceFile {
             kind,
             index,
             causes: [line.dispatched.first_sequence, line.dispatched.next_sequence],
-            says: line.incidents.iter().map(|m| m.says.clone()).collect(),
+            takes,
+            incidents,
+            sends,
+            loses,
         };
-        let written = serde_json::to_writer(&mut self.file, &line)
-            .map_err(io::Error::from)
-            .and_then(|()| self.file.write_all(b"\n"));
-        self.failed = written.err();
+        serde_json::to_writer(&mut self.events, &line)?;
+        self.events.write_all(b"\n")
     }
 
-    /// Writes the file's end; it gets its name when it is committed.
-    ///
-    /// # Errors
-    /// A line could not be written, or the end of the file.
-    pub(super) fn finish(self) -> Result<PendingFile, OutputError> {
-        match self.failed {
-            Some(error) => Err(self.file.error(error)),
-            None => Ok(self.file),
-        }
+    /// Writes their ends; they get their names when they are committed.
+    pub(super) fn finish(mut self, faults: &[FaultSpan]) -> [Result<PendingFile, OutputError>; 2] {
+        let ended = self.perfetto.finish(faults).err();
+        [(self.events, self.failed), (self.perfetto.into_inner(), ended)].map(|(file, failed)| {
+            match failed {
+                Some(error) => Err(file.error(error)),
+                None => Ok(file),
+            }
+        })
+    }
+}
+
+impl Tracer for TraceFiles<'_> {
+    fn begin(&mut self, actors: &[String], _: &[(SimTime, Option<SimTime>)]) {
+        self.actors = actors.to_vec();
+        self.perfetto.set_actors(actors);
+    }
+
+    fn wants(&mut self, _: SimTime) -> bool {
+        self.failed.is_none()
+    }
+
+    fn line(&mut self, line: &TraceLine<'_>) {
+        self.failed = self.write(line).err();
     }
 }

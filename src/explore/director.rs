@@ -4,6 +4,7 @@
 //! Each fault, each workload and the operator are actors with lanes and streams of their own. What a host
 //! does of itself (its next look-up, its next outage) is an event of that host, drawn from its own stream.
 
+use super::swarm::Budgets;
 use super::timeline::Timeline;
 use crate::base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
 use crate::measure::IncidentKind;
@@ -22,6 +23,7 @@ pub(super) struct Director {
     pub(super) lasting: Lasting,
     /// All occurrences of faults, by begin.
     pub(super) occurrences: Vec<Occurrence>,
+    pub(super) budgets: Budgets,
     /// By workload: the stream of each of its hosts, in the workload's order.
     chances: Vec<ManyStreams>,
     /// What has no effect in this run.
@@ -53,6 +55,7 @@ impl Director {
             occurrences,
             chances,
             without: None,
+            budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
             plan,
         }
@@ -120,6 +123,9 @@ impl Director {
             kind::BACK => stage.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
+                if !self.budgets.admits(occurrence, &self.plan, stage.world) {
+                    return;
+                }
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
                 timeline.fault_moment(event.time, event.target, occurrence, IncidentKind::Fault);
                 if let Some(drawn) = &mut stage.lasting.drawn {

@@ -3,6 +3,7 @@
 //! Each fault draws from streams of its own (`fault/LABEL/...`), so adding one leaves the others as they
 //! were. What is decided here is also what the charts shade and the expectations refer to.
 
+use super::swarm::thin_out;
 use crate::base::{Fork, SimDuration, SimTime, Stream, Streams};
 use crate::scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
@@ -27,6 +28,7 @@ pub(super) fn occurrences(plan: &Plan, streams: Streams, fork: Fork) -> Vec<Occu
             all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
         }
     }
+    thin_out(&mut all, plan, streams);
     all.sort_by_key(|occurrence| (occurrence.from, occurrence.fault));
     all.iter_mut().enumerate().for_each(|(index, occurrence)| occurrence.index = index);
     all

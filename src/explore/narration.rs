@@ -1,9 +1,10 @@
 //! What can happen to any host, in words; and the way to the words that protocols have for their own.
 
+use crate::base::hash_bytes;
 use crate::measure::IncidentKind::{Change, Decision, Life, Routine};
 use crate::measure::PacketWords;
 use crate::measure::lookups::LookupResult;
-use crate::net::PacketHeader;
+use crate::net::{PacketHeader, TcpSegment, Transport};
 use crate::protocols::protocols;
 use crate::scenario::{Ended, HostRef, Narrator, Plan, Saying};
 use crate::sim::{Happening, What, World};
@@ -17,12 +18,37 @@ pub(super) fn narrators(plan: &Arc<Plan>) -> Vec<Box<dyn Narrator>> {
 
 /// A packet in the words of its protocol.
 pub fn packet_in_words(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketWords {
-    let known = protocols().find_map(|protocol| (protocol.watching.packet)(plan, header, payload));
-    known.unwrap_or_else(|| {
-        let label = format!("port {}", header.destination.port());
-        let says = format!("{} bytes for {label}", payload.len());
-        PacketWords { label, says, ..PacketWords::default() }
-    })
+    let port = header.source.port().min(header.destination.port());
+    let of_protocol = || {
+        let known =
+            protocols().find_map(|protocol| (protocol.watching.packet)(plan, header, payload));
+        known.unwrap_or_else(|| {
+            PacketWords::new("unknown", format!("{} bytes of port {port}", payload.len()))
+        })
+    };
+    let Transport::Tcp(segment) = header.transport else { return of_protocol() };
+    let words =
+        match [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK].map(|flag| segment.has(flag)) {
+            _ if !payload.is_empty() => of_protocol(),
+            [true, ..] => {
+                PacketWords::new("reset", format!("a reset of the connection to port {port}"))
+            }
+            [_, true, false] => {
+                PacketWords::new("connect", format!("a request to connect to port {port}"))
+            }
+            [_, true, true] => PacketWords::routine("connected", "its consent to the connection"),
+            _ if segment.has(TcpSegment::FIN) => {
+                PacketWords::routine("close", "the end of its side of the connection")
+            }
+            _ => PacketWords::routine("ack", "an acknowledgement"),
+        };
+    // A connection is one transaction.
+    let ends = format!(
+        "{} {}",
+        header.source.min(header.destination),
+        header.source.max(header.destination)
+    );
+    PacketWords { transaction: Some(hash_bytes(ends.as_bytes())), ..words }
 }
 
 struct HostNarrator(Arc<Plan>);

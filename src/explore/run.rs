@@ -197,12 +197,17 @@ fn run_observed<O: Observer>(
     let occurrences = &director.occurrences;
     let Readings { measures, labels, mut series, histograms } =
         watch.measuring.end(end, occurrences, &world.net.totals());
-    let measures: Vec<_> = measures.into_values().flatten().collect();
+    let measures: Vec<_> = measures
+        .into_values()
+        .flatten()
+        .chain(director.budgets.measures(plan, occurrences))
+        .collect();
     watch.probes.charts(&mut series);
     let on = std::mem::take(&mut watch.measuring.on);
     let mut expectations =
         watch.judging(&world, |judge, view| judge.judge(end, &measures, view, &on));
     expectations.extend(broken);
+    director.budgets.excuse(&mut expectations);
     let hit = |o: &Occurrence| o.packets_hit(&director.lasting, &world);
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
@@ -228,6 +233,7 @@ fn run_observed<O: Observer>(
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
         why: None,
+        swarm: director.budgets.result(plan),
     };
     Ok((result, observer))
 }

@@ -10,9 +10,10 @@ use crate::measure::sweep::{
 };
 use crate::protocols::protocols;
 use crate::scenario::{Mistakes, Plan, SweepPlan};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
 use std::ops::RangeInclusive;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Which runs of a sweep are wanted, and how.
@@ -27,6 +28,9 @@ pub struct SweepOptions<'a> {
     pub seeds: RangeInclusive<u64>,
     /// Only every n-th run, from the i-th on: `(i, n)`, counted from 1.
     pub shard: Option<(u32, u32)>,
+    /// Of a sweep without `shard` that may end before its last seed: whether to, asked after each run. It goes
+    /// seed by seed then, and ends with one that all combinations have.
+    pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
     /// How many threads.
     pub threads: usize,
     /// Whether to stop; runs under way are dropped then, those done are kept.
@@ -60,14 +64,22 @@ pub fn sweep(
         sweep.rows.iter().map(|row| (row.combination, row.seed)).collect();
     let seeds = (options.seeds.end() - options.seeds.start()).saturating_add(1);
     let (first, step) = options.shard.map_or((0, 1), |(i, n)| (u64::from(i) - 1, u64::from(n)));
+    let (settings, last_seed) = (plan.combinations.len() as u64, AtomicU64::new(u64::MAX));
     let job_of = |job: u64| {
         let job = first + job * step;
-        ((job / seeds) as usize, options.seeds.start() + job % seeds)
+        let (combination, nth) = match options.enough {
+            None => (job / seeds, job % seeds),
+            Some(_) => (job % settings, job / settings),
+        };
+        (combination as usize, options.seeds.start() + nth)
     };
-    let plans = Plans { plan, current: Mutex::new(None) };
+    let plans = Plans { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
     let failed = Mutex::new(None);
     let work = |job: u64| {
         let (combination, seed) = job_of(job);
+        if seed > last_seed.load(Ordering::Relaxed) {
+            return None;
+        }
         if known.contains(&(combination as u32, seed)) {
             return Some(None);
         }
@@ -84,15 +96,25 @@ pub fn sweep(
         let Some(finished) = outcome.unwrap_or_else(|why| Some(Finished::Panicked(why))) else {
             return;
         };
+        if seed > last_seed.load(Ordering::Relaxed) {
+            return;
+        }
         let faults = match &finished {
             Finished::Result(result, _) => result.faults.clone(),
             Finished::Panicked(_) => Vec::new(),
         };
         sweep.add(combination, seed, finished);
         done(&sweep, &faults);
+        if options.enough.is_some_and(|enough| enough(&sweep)) {
+            last_seed.store(seed, Ordering::Relaxed);
+        }
     });
     if let Some(error) = failed.into_inner().unwrap_or_else(PoisonError::into_inner) {
         return Err(error);
+    }
+    if options.enough.is_some() {
+        let (first, last) = (*options.seeds.start(), sweep.rows.iter().map(|row| row.seed).max());
+        sweep.seeds = first..=last.unwrap_or(first);
     }
     sweep.finish();
     Ok(sweep)
@@ -166,20 +188,24 @@ fn digest_of(plan: Plan) -> u64 {
     folding.0.value()
 }
 
-/// The plans of the combinations. Only the latest one is kept: jobs come combination by combination.
+/// The plans of the combinations. Only the latest one is kept where jobs come combination by combination.
 struct Plans<'a> {
     plan: &'a SweepPlan,
-    current: Mutex<Option<(usize, Arc<Plan>)>>,
+    keeps_all: bool,
+    kept: Mutex<BTreeMap<usize, Arc<Plan>>>,
 }
 
 impl Plans<'_> {
     fn get(&self, combination: usize) -> Result<Arc<Plan>, SweepError> {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, plan)) = current.as_ref().filter(|(index, _)| *index == combination) {
+        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(plan) = kept.get(&combination) {
             return Ok(plan.clone());
         }
         let plan = Arc::new(self.plan.combination(combination).map_err(SweepError::Changed)?);
-        *current = Some((combination, plan.clone()));
+        if !self.keeps_all {
+            kept.clear();
+        }
+        kept.insert(combination, plan.clone());
         Ok(plan)
     }
 }

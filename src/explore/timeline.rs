@@ -100,7 +100,7 @@ impl Timeline {
             from: o.from.as_secs_f64(),
             until: o.until.unwrap_or(last).min(end).as_secs_f64(),
             hit: match (hits_hosts, o.in_vain) {
-                (false, _) => String::new(),
+                (false, why) => why.unwrap_or_default().into(),
                 (true, None) => hosts(),
                 (true, Some(why)) => format!("{}, {why}", hosts()),
             },

@@ -23,13 +23,14 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
 }
 
 /// The ranks of those that belong to no protocol, by the beginning of their names.
-static RANKS: [(&str, Rank); 8] = [
+static RANKS: [(&str, Rank); 9] = [
     ("loss.", Rank::First(10)),
     ("fault.", Rank::First(20)),
     ("lookup.", Rank::First(40)),
     ("name.", Rank::First(50)),
     ("replication.", Rank::First(60)),
     ("databases.", Rank::First(70)),
+    ("swarm.", Rank::Detail(15)),
     ("events.", Rank::Detail(20)),
     ("net.", Rank::Detail(40)),
 ];

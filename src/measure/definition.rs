@@ -30,6 +30,10 @@ pub enum Needs {
     Nothing,
     /// Somebody who looks names up.
     LookUps,
+    /// A swarm whose budgets withhold faults.
+    Withholding,
+    /// One whose budgets may be exceeded.
+    Exceeding,
     /// Hosts with NetBIOS over TCP/IP.
     Clients,
     /// A WINS server.

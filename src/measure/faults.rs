@@ -25,4 +25,9 @@ measures! {
         "From the end of the fault until all WINS databases agreed.";
     MESSAGES_SPENT = "fault.LABEL.messages_spent", "packets", Neither, Nothing,
         "Packets that subnets and links carried while the fault lasted.";
+    FAMILY = "swarm.FAMILY.faults", "1", Neither, Nothing,
+        "How often a fault of this family has struck in the seed of a swarm.";
+    WITHHELD = "swarm.withheld", "1", Neither, Withholding, "Faults that a budget of the swarm has withheld.";
+    BEYOND = "swarm.beyond_budget", "1", Neither, Exceeding,
+        "1 if faults went beyond a budget of the swarm, so that only safety was judged.";
 }

@@ -56,6 +56,18 @@ pub struct PacketWords {
     pub is_routine: bool,
 }
 
+impl PacketWords {
+    /// Of a packet that is about no object.
+    pub fn new(label: impl Into<String>, says: impl Into<String>) -> PacketWords {
+        PacketWords { label: label.into(), says: says.into(), ..PacketWords::default() }
+    }
+
+    /// Of one that only keeps something alive.
+    pub fn routine(label: &str, says: &str) -> PacketWords {
+        PacketWords { is_routine: true, ..PacketWords::new(label, says) }
+    }
+}
+
 /// Whether a text has this name, and not as a part of a longer one.
 pub fn mentions(text: &str, name: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || "-_".contains(c);

@@ -15,6 +15,7 @@ pub mod merge;
 pub mod network;
 mod result;
 pub mod sampled;
+mod state;
 pub mod sweep;
 mod watcher;
 
@@ -22,6 +23,7 @@ pub use incident::{Incident, IncidentKind, PacketWords, mentions};
 pub use inquest::{Likelihood, NearRun, NonePasses, Parting};
 pub use result::{
     Breach, By, ExpectationResult, Expected, Explanation, FaultSpan, Histogram, Measure,
-    NotableEvent, Note, PacketsHit, Reason, RunResult, Series, Verdict,
+    NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
 };
+pub use state::{StateHead, StateTable, StateTables};
 pub use watcher::{Caption, Counts, Heading, Rank, Readings, Watcher};

@@ -47,6 +47,8 @@ pub struct RunResult {
     pub host_digests: Vec<(String, u64)>,
     /// What the scenario says without effect, or with another one than it seems.
     pub notes: Vec<Note>,
+    /// What its swarm came to, if it is one.
+    pub swarm: Option<SwarmResult>,
     /// What led to its first failure, if somebody has asked.
     pub why: Option<Explanation>,
 }
@@ -214,6 +216,36 @@ pub struct Histogram {
     pub count: u64,
     /// The values, ascending; of very many as many as a chart can show, equally distant in rank.
     pub values: Vec<f64>,
+}
+
+/// Which faults the seed of a swarm had.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct SwarmResult {
+    /// Families that were switched on.
+    pub on: Vec<String>,
+    /// And off.
+    pub off: Vec<String>,
+    /// Faults that a budget has withheld.
+    pub withheld: u64,
+    /// When faults went beyond which budget, so that only safety is judged.
+    pub beyond: Option<String>,
+}
+
+impl SwarmResult {
+    /// In a sentence.
+    pub fn in_words(&self) -> String {
+        let list = |word, names: &[String]| {
+            (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))
+        };
+        let withheld =
+            (self.withheld > 0).then(|| format!("{} withheld by the budget", self.withheld));
+        let beyond = self
+            .beyond
+            .as_ref()
+            .map(|when| format!("beyond the budget {when}: only safety is judged"));
+        let parts = [list("with", &self.on), list("without", &self.off), withheld, beyond];
+        format!("swarm {}", parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+    }
 }
 
 /// A fault as it happened.

@@ -78,9 +78,9 @@ impl Cache {
         self.entries = Vec::new();
     }
 
-    /// How many entries are held, expired ones included.
-    pub fn len(&self) -> usize {
-        self.entries.len()
+    /// Expired ones included.
+    pub fn entries(&self) -> &[CacheEntry] {
+        &self.entries
     }
 
     /// Heap memory in bytes.

@@ -167,9 +167,9 @@ impl NbtClient {
         self.config.node_type.unwrap_or(default)
     }
 
-    /// How many remote names the cache holds, expired ones included.
-    pub fn cached_names(&self) -> usize {
-        self.cache.len()
+    /// The remote names in its cache, expired ones included: each with its first address and its end.
+    pub fn cached(&self) -> impl ExactSizeIterator<Item = (NetbiosName, Ipv4Addr, SimTime)> + '_ {
+        self.cache.entries().iter().map(|entry| (entry.name, entry.first, entry.expires))
     }
 
     /// Memory in bytes, heap included, what it shares with other hosts excluded.

@@ -70,6 +70,11 @@ impl PacketHeader {
         PacketHeader { source, destination, ttl: TTL_DEFAULT, transport: Transport::Tcp(segment) }
     }
 
+    /// Whether this is the port of its service: the lower of its two.
+    pub fn has_port(&self, port: u16) -> bool {
+        self.source.port().min(self.destination.port()) == port
+    }
+
     /// Bytes of IPv4 and UDP or TCP headers, without options.
     pub const fn header_bytes(&self) -> usize {
         match self.transport {

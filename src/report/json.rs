@@ -2,12 +2,13 @@
 //!
 //! Keys stand in a fixed order and measures in that of the run. The digest is sixteen hex digits, because a
 //! number of 64 bits does not survive programs that read numbers as floats. A figure that was never
-//! measured is `null`. `faults`, `timeline`, `notes` and `why` are there only
-//! if there were any.
+//! measured is `null`. `faults`, `timeline`, `notes`, `why` and `swarm` are there
+//! only if there were any.
 
 use super::timeline::{TimelineEntry, entries};
 use crate::measure::{
-    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, Verdict,
+    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, SwarmResult,
+    Verdict,
 };
 use serde::Serialize;
 use serde::ser::Serializer;
@@ -35,6 +36,8 @@ struct RunSummary<'a> {
     notes: &'a [Note],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     why: Vec<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    swarm: Option<&'a SwarmResult>,
 }
 
 /// A fault as it happened; `hit` are the hosts in words.
@@ -102,6 +105,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         notes: &result.notes,
+        swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
     }
 }

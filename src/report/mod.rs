@@ -19,6 +19,8 @@ mod panels;
 mod parquet;
 // Captures of simulated packets.
 pub mod pcapng;
+mod perfetto;
+mod state;
 mod strips;
 mod summary;
 mod sweep;
@@ -33,6 +35,8 @@ pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, render_all, write_all};
 pub use page::page;
 pub use parquet::measures_parquet;
+pub use perfetto::PerfettoWriter;
+pub use state::{state_json, state_text};
 pub use summary::{Extras, Style, hanging, text};
 pub use sweep::{
     ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, sweep_files,

@@ -83,6 +83,9 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     if let Some(missing) = missing(result) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
     }
+    if let Some(swarm) = &result.swarm {
+        out.push_str(&format!("      {}\n", hanging(&swarm.in_words(), 6, style.width)));
+    }
     expectations(&mut out, result, style);
     if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
         heading(

@@ -93,6 +93,12 @@ pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
 /// The ends of an axis that holds `min` to `max`, and its marks: from zero, unless the values lie close
 /// together far from it.
 pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
+    if min < 0.0 {
+        // Differences: as far to the left of zero as to the right.
+        let (top, right) = value(max.max(-min), unit, whole);
+        let left = right.iter().skip(1).rev().map(|(at, label)| (-at, format!("-{label}")));
+        return (-top, top, left.chain(right.clone()).collect());
+    }
     if min > 0.0 && max - min < max * 0.3 && max.is_finite() {
         let near = near(min, max, unit, whole);
         let distinct: std::collections::BTreeSet<&str> =

@@ -15,6 +15,8 @@ pub struct FaultPlan {
     pub label: String,
     /// What breaks.
     pub what: Fault,
+    /// Its family in a swarm.
+    pub family: String,
     /// When.
     pub schedule: FaultSchedule,
     /// How long, drawn each time, if the file says it.

@@ -16,6 +16,7 @@ mod explain;
 mod facts;
 mod fault;
 mod followers;
+mod glance;
 pub(crate) mod grammar;
 mod installed;
 pub(crate) mod language;
@@ -34,6 +35,7 @@ mod schema;
 mod setup;
 mod stage;
 mod step;
+mod swarm;
 mod target;
 mod types;
 pub(crate) mod values;
@@ -55,6 +57,7 @@ pub use explain::{explain, hosts_by_name, hosts_in_words};
 pub(crate) use facts::{Boots, Edits, LooksUp, Moves};
 pub(crate) use fault::{Fault, off_already};
 pub use fault::{FaultPlan, FaultSchedule};
+pub(crate) use glance::Glance;
 pub use installed::{Installed, InstalledPlan};
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub(crate) use load::{NAMED_BYTES_MAX, read_bytes};
@@ -76,6 +79,7 @@ pub use world_plan::{
 };
 
 pub(crate) use stage::{Lasting, Places, Stage, away};
+pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub use target::{Choose, HostTarget, Whoever};
 pub(crate) use target::{JUDGED_NODES, NODES};
 pub use types::{

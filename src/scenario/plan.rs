@@ -9,6 +9,7 @@ use super::facts::LooksUp;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
 use super::step::StepPlan;
+use super::swarm::SwarmPlan;
 use super::types::{BundlePlan, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
@@ -43,6 +44,8 @@ pub struct Plan {
     pub workloads: Vec<WorkloadPlan>,
     /// What breaks.
     pub faults: Vec<FaultPlan>,
+    /// How that is thinned out for each seed.
+    pub swarm: Option<SwarmPlan>,
     /// What operators and users do.
     pub steps: Vec<StepPlan>,
     /// Entries that stand for several faults or steps.

@@ -4,6 +4,7 @@
 use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
+use super::glance::Glance;
 use super::grammar::{Key, OtherWords};
 use super::installed::Installed;
 use super::lower::Build;
@@ -13,7 +14,7 @@ use super::step::Step;
 use super::witness::{Narrator, Witness};
 use super::workload::{Probe, Workload};
 use crate::measure::definition::Definition;
-use crate::measure::{Caption, Heading, PacketWords, Rank, Watcher};
+use crate::measure::{Caption, Heading, PacketWords, Rank, StateTables, Watcher};
 use crate::net::PacketHeader;
 use crate::sim::LogEntry;
 use std::net::Ipv4Addr;
@@ -98,6 +99,8 @@ pub struct Watching {
     pub narrator: fn(&Arc<Plan>) -> Option<Box<dyn Narrator>>,
     /// One of its packets in words; `None` for that of another protocol.
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketWords>,
+    /// What a host has of it at a moment.
+    pub state: fn(&Glance<'_>, &mut StateTables),
 }
 
 /// Rules that hold beside the expectations of a file: one that is broken fails the run.
@@ -123,6 +126,7 @@ impl Watching {
         rules: None,
         narrator: |_| None,
         packet: |_, _, _| None,
+        state: |_, _| (),
     };
 }
 

@@ -9,7 +9,7 @@ use super::hardware::Hardware;
 use super::service::Service;
 use super::sockets::StreamSockets;
 use super::system::SystemPart;
-use crate::base::{Machine, SimTime, TimerId};
+use crate::base::{Machine, SimTime, TimerId, WallTime};
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -135,6 +135,11 @@ impl Host {
     /// Whether it is alive, and how.
     pub fn life(&self) -> Life {
         self.life
+    }
+
+    /// What its clock says at a moment.
+    pub fn wall(&self, at: SimTime) -> WallTime {
+        self.clock.wall(at)
     }
 
     /// Its address now.

@@ -421,6 +421,9 @@ fn the_output_folder_gets_well_formed_files() {
                 let about: Value = serde_json::from_slice(bytes).expect("JSON");
                 assert_eq!(about["scenario"], printed["scenario"]);
             }
+            "json" if name == "trace.perfetto.json" => {
+                assert!(serde_json::from_slice::<Value>(bytes).is_ok())
+            }
             "json" => {
                 let summary: Value = serde_json::from_slice(bytes).expect("JSON");
                 assert_eq!(summary["digest"], printed["digest"]);

@@ -8,6 +8,7 @@ pub mod mailslots;
 mod narrator;
 mod news;
 mod overhearing;
+mod packets;
 mod plan;
 mod ports;
 mod registry;
@@ -15,6 +16,7 @@ mod rules;
 mod service;
 mod sessions;
 mod setup;
+mod state;
 mod steps;
 mod targets;
 mod telling;
@@ -62,7 +64,8 @@ pub static BROWSERS: Protocol = Protocol {
             breaches: &watch::BREACHES,
         }),
         narrator: narrator::narrator,
-        ..Watching::NOTHING
+        packet: packets::packet,
+        state: state::state,
     },
     ..Protocol::NOTHING
 };

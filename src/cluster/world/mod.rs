@@ -11,6 +11,7 @@ mod grammar;
 pub mod measures;
 mod news;
 pub(crate) mod now;
+mod packets;
 pub mod plan;
 mod reading;
 mod registry;
@@ -54,7 +55,8 @@ pub(crate) static CLUSTER: Protocol = Protocol {
             breaches: &measures::BREACHES,
         }),
         narrator: watch::narrator,
-        ..Watching::NOTHING
+        packet: packets::packet,
+        state: watch::state,
     },
     other_words: &[
         (&["owner"], &["group_owner"]),

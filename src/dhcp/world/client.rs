@@ -10,7 +10,7 @@ use crate::net::{PacketHeader, SubnetId};
 use crate::scenario::{HostProfile, HostRef, Installed, WorldPlan};
 use crate::sim::cpu::CpuWork;
 use crate::sim::kernel::Kernel;
-use crate::sim::{Death, Desk, Ear, Heard, HostNotice, Life, Service, What, World};
+use crate::sim::{Death, Desk, Ear, Heard, Host, HostNotice, Life, Service, What, World};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -232,4 +232,9 @@ impl Service for Automatic {
             desk.tell_news(ClientNews::Carried(true));
         }
     }
+}
+
+/// The lease that a host uses.
+pub(super) fn lease_of(host: &Host) -> Option<&Lease> {
+    host.service::<Automatic>()?.client.lease()
 }

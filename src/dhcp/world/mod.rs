@@ -5,8 +5,10 @@ mod checks;
 mod client;
 mod events;
 mod narrator;
+mod packets;
 mod relay;
 mod server;
+mod state;
 mod watch;
 mod words;
 
@@ -31,6 +33,8 @@ pub static DHCP: Protocol = Protocol {
         events: events::all,
         ranks: &[("dhcp.", Rank::First(25))],
         narrator: narrator::narrator,
+        packet: packets::packet,
+        state: state::state,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

@@ -15,7 +15,8 @@ use crate::sim::cpu::CpuWork;
 use crate::sim::disk::Drive;
 use crate::sim::kernel::Kernel;
 use crate::sim::{
-    Adapter, Death, Desk, Ear, HardwareSpec, Heard, HostNotice, Service, ServicePlace, What, World,
+    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Host, HostNotice, Service, ServicePlace, What,
+    World,
 };
 use redb::StorageBackend;
 use std::collections::VecDeque;
@@ -312,4 +313,9 @@ impl Service for ServerService {
             _ => {}
         }
     }
+}
+
+/// The server of a host, while it runs.
+pub(super) fn server_of(host: &Host) -> Option<&DhcpServer> {
+    host.service::<ServerService>()?.server.as_ref()
 }

@@ -204,7 +204,12 @@ impl Setup for NameSetup {
         let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
         let hits_server = hit.any(|&host| plan.server_on(host).is_some());
         let (there, why) = match needs {
-            Needs::Nothing | Needs::LookUps | Needs::Lists | Needs::ListRequests => return None,
+            Needs::Nothing
+            | Needs::LookUps
+            | Needs::Withholding
+            | Needs::Exceeding
+            | Needs::Lists
+            | Needs::ListRequests => return None,
             Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
             Needs::Server => (servers > 0, "no host runs WINS"),
             Needs::ServerHit => (hits_server, "that fault hits no WINS server"),

@@ -94,7 +94,7 @@ fn answers_live_in_the_cache_for_their_time() {
         rig.run(at(seconds * 1000));
         assert_eq!(rig.resolve(name("FILES")).2, Answered::Wins(PRIMARY));
         rig.input(NbtInput::Purge);
-        assert_eq!(rig.client.cached_names(), 0);
+        assert_eq!(rig.client.cached().len(), 0);
     }
 }
 
@@ -106,7 +106,7 @@ fn the_cache_is_bounded_and_forgets_the_oldest() {
         rig.run(at(i as u64 * 1000));
         rig.resolve(name(text));
     }
-    assert_eq!(rig.client.cached_names(), 2);
+    assert_eq!(rig.client.cached().len(), 2);
     assert_eq!(rig.resolve(name("C")).2, Answered::Cache);
     assert_eq!(rig.resolve(name("A")).2, Answered::Cache);
     assert_eq!(rig.resolve(name("B")).2, Answered::Wins(PRIMARY));

@@ -9,10 +9,12 @@ mod lookups;
 pub mod measures;
 mod narrator;
 mod news;
+mod packets;
 pub mod plan;
 pub mod promised;
 mod reading;
 mod remarks;
+mod state;
 mod steps;
 mod targets;
 mod truth;
@@ -44,7 +46,8 @@ pub static NBT: Protocol = Protocol {
         events: || EVENTS.to_vec(),
         rules: None,
         narrator: narrator::narrator,
-        ..Watching::NOTHING
+        packet: packets::packet,
+        state: state::state,
     },
     ..Protocol::NOTHING
 };

@@ -1,6 +1,7 @@
 //! The charts of a sweep: how each measure that matters spreads over the seeds, setting by setting, and how
 //! what changes over time goes in the middle of all runs.
 
+use super::contrasts::difference_charts;
 use super::losses;
 use super::stats::{Subject, is_detail, subjects};
 use crate::measure::definition::{Better, slug};
@@ -24,6 +25,7 @@ pub fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let beside = losses::chart(sweep, subtitle(sweep));
     let mut all: Vec<Chart> = beside.into_iter().collect();
     all.extend(strips(sweep, chosen));
+    all.extend(difference_charts(sweep));
     all.extend(over_time(sweep));
     told_apart(all)
 }

@@ -2,6 +2,7 @@
 //! from it ([`SweepHeader`]) is a part of it; times are whole nanoseconds there, which survive any reader.
 
 use super::again;
+use super::reach::{Reached, reached};
 use super::stats::{Spread, Statistic, Subject, subjects};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::Better;
@@ -23,6 +24,8 @@ struct SweepSummary<'a> {
     /// Expectations that were judged in no run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     never_judged: Vec<Open<'a>>,
+    /// What is counted or expected, with in how many runs it happened or held.
+    reached: Vec<Reached>,
     /// By name, each with a list of figures by combination.
     measures: InOrder<SubjectJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -171,6 +174,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         never_judged: open.collect(),
+        reached: reached(sweep),
         measures: InOrder(subjects(sweep).into_iter().map(|s| figures(sweep, s)).collect()),
         wall_s,
     }

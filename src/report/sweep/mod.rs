@@ -6,10 +6,12 @@
 
 mod charts;
 mod compare;
+mod contrasts;
 mod csv;
 mod json;
 mod losses;
 mod page;
+mod reach;
 mod rows;
 mod stats;
 mod tables;
@@ -25,7 +27,7 @@ pub(super) use tables::{measure_cells, measure_columns, run_files, singles, verd
 pub use text::sweep_text;
 
 use super::Chart;
-use super::command::run_command;
+use super::command::{command, run_command};
 use super::format::{grouped, so_many};
 use crate::measure::sweep::Sweep;
 
@@ -61,4 +63,10 @@ fn missing(sweep: &Sweep) -> Option<String> {
 fn again(sweep: &Sweep, combination: usize, seed: u64) -> String {
     let combination = &sweep.combinations[combination];
     run_command(&combination.scenario, seed, &combination.overrides, None)
+}
+
+/// The command that says why it failed.
+fn why(sweep: &Sweep, combination: usize, seed: u64) -> String {
+    let combination = &sweep.combinations[combination];
+    command("why", &combination.scenario, ["--seed", &seed.to_string()], &combination.overrides)
 }

@@ -2,15 +2,17 @@
 //! table that compares the settings.
 
 use super::charts::run_length;
+use super::contrasts::{heat_maps, outliers, signed};
 use super::json::tally;
+use super::reach::reached;
 use super::stats::{Subject, subjects};
 use super::tables::failed_in;
-use super::{again, losses, missing};
+use super::{again, losses, missing, why};
 use crate::measure::Verdict;
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Combination, Sweep};
 use crate::report::Chart;
-use crate::report::format::{escape, grouped, in_order_once, so_many, value};
+use crate::report::format::{escape, grouped, in_order_once, quantile, so_many, value};
 use crate::report::html::{Html, td};
 
 /// More failed runs than this are in `failures.csv`.
@@ -26,9 +28,12 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     settings(&mut page, sweep);
     failures(&mut page, sweep);
     side_by_side(&mut page, sweep);
+    heat_maps(&mut page, sweep);
+    far_out(&mut page, sweep);
     page.charts(charts);
     comparison(&mut page, sweep);
     expectations(&mut page, sweep);
+    reach(&mut page, sweep);
     failed_runs(&mut page, sweep);
     page.markup(
         "<h2>The files</h2>\n<p><code>runs.csv</code> and <code>runs.parquet</code> have a row for each run, \
@@ -136,7 +141,13 @@ fn failures(page: &mut Html, sweep: &Sweep) {
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
         let figures = figures.map(|figure| td("n", figure)).concat();
         let what = td("fail", &g.expectation) + &td("", &g.detail);
-        [setting(sweep, c), what, figures, command(sweep, c, seed)]
+        let [again, why] = [again, why].map(|command| escape(&command(sweep, c, seed)));
+        [
+            setting(sweep, c),
+            what,
+            figures,
+            format!("<td><code>{again}</code><br><code>{why}</code></td>"),
+        ]
     });
     page.table(&head, rows);
 }
@@ -159,7 +170,7 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
     let mut columns = vec!["measure", "setting", "#runs", "#median", "#10 %", "#90 %", "#worst"];
     if compared {
-        columns.push("#against the first");
+        columns.extend(["#against the first", "#median difference"]);
     } else {
         columns.remove(1);
     }
@@ -193,7 +204,10 @@ fn subject_row(sweep: &Sweep, subject: &Subject, c: usize) -> Vec<String> {
         }
     }
     if count > 1 {
-        let text = match (c, subject.against(sweep, 0, c)) {
+        let by = subject.differences(sweep, c);
+        let (less, more) =
+            (by.partition_point(|by| *by < 0.0), by.iter().filter(|by| **by > 0.0).count());
+        let text = match (c, (less, more, by.len())) {
             (0, _) | (_, (_, _, 0)) => String::new(),
             (_, (0, 0, both)) => format!("the same on {both}"),
             (_, (less, more, both)) => match subject.better {
@@ -202,7 +216,8 @@ fn subject_row(sweep: &Sweep, subject: &Subject, c: usize) -> Vec<String> {
                 Better::Neither => format!("less on {less}, more on {more} of {both}"),
             },
         };
-        row.push(td("n", text));
+        let median = (less + more > 0).then(|| signed(quantile(&by, 500), &subject.unit));
+        row.extend([td("n", text), td("n", median.unwrap_or_default())]);
     }
     row
 }
@@ -244,4 +259,48 @@ fn failed_runs(page: &mut Html, sweep: &Sweep) {
     });
     page.table(&["setting", "#seed", "what failed", "again"], rows);
     page.more(failed.len(), FAILED_MAX, "in failures.csv");
+}
+
+fn far_out(page: &mut Html, sweep: &Sweep) {
+    let all = outliers(sweep);
+    if all.is_empty() {
+        return;
+    }
+    page.heading("Outliers");
+    page.paragraph(
+        "soft",
+        "Of each measure and setting the run that lies farthest out, if it lies far out.",
+    );
+    let rows = all.iter().map(|it| {
+        let figures = [it.figure, it.median].map(|figure| td("n", value(figure, &it.subject.unit)));
+        [
+            td("", &it.subject.name),
+            setting(sweep, it.combination),
+            figures.concat(),
+            command(sweep, it.combination, it.seed),
+        ]
+    });
+    page.table(&["measure", "setting", "#this run", "#median", "again"], rows);
+}
+
+fn reach(page: &mut Html, sweep: &Sweep) {
+    page.heading("Reached, and never reached");
+    let all = reached(sweep);
+    let with = |runs: usize| {
+        Vec::from_iter(all.iter().filter(|it| it.runs == runs as u64).map(|it| &*it.what))
+    };
+    for (class, when, runs) in
+        [("not-judged", "In no run", 0), ("soft", "In every run", sweep.rows.len())]
+    {
+        if !with(runs).is_empty() && !sweep.rows.is_empty() {
+            page.paragraph(class, &format!("{when}: {}", with(runs).join(" · ")));
+        }
+    }
+    let some = all.iter().filter(|it| it.runs < sweep.rows.len() as u64).filter_map(|it| {
+        let (c, seed) = it.first?;
+        Some([td("", &it.what), td("n", grouped(it.runs)), command(sweep, c, seed)])
+    });
+    if some.clone().next().is_some() {
+        page.table(&["in some runs", "#runs", "the first"], some);
+    }
 }

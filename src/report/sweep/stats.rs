@@ -86,6 +86,11 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     all
 }
 
+/// Those that are no details, and not the same in all runs.
+pub fn telling(sweep: &Sweep) -> Vec<Subject> {
+    subjects(sweep).into_iter().filter(|it| !is_detail(&it.key) && !it.is_constant(sweep)).collect()
+}
+
 /// The name that a measure has for all times that its fault was: `fault.outage.2.recover_time` is one of
 /// `fault.outage.recover_time`. Whoever compares settings asks what a fault does, not what its second time
 /// did.
@@ -173,14 +178,14 @@ impl Subject {
             .then(|| format!("{} of {}", grouped(with_it as u64), so_many(all as u64, "run")))
     }
 
-    /// On how many of the seeds that both combinations have the second has less, on how many more, and how
-    /// many those are.
-    pub fn against(&self, sweep: &Sweep, first: usize, second: usize) -> (u64, u64, u64) {
-        let (a, b) = (self.by_seed(sweep, first), self.by_seed(sweep, second));
-        let a = BTreeMap::from_iter(a);
-        let both = || b.iter().filter_map(|(seed, new)| new.partial_cmp(a.get(seed)?));
-        let (less, more) = (both().filter(|it| it.is_lt()), both().filter(|it| it.is_gt()));
-        (less.count() as u64, more.count() as u64, both().count() as u64)
+    /// How much more a combination has than the first, on each seed that both have; ascending.
+    pub fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
+        let (first, own) =
+            (BTreeMap::from_iter(self.by_seed(sweep, 0)), self.by_seed(sweep, combination));
+        let mut all: Vec<f64> =
+            own.iter().filter_map(|(seed, new)| Some(new - first.get(seed)?)).collect();
+        all.sort_by(f64::total_cmp);
+        all
     }
 
     /// Whether all runs have the same figure.

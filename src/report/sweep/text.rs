@@ -4,8 +4,8 @@
 use super::json::tally;
 use super::page::facts;
 use super::stats::{Subject, is_detail, subjects};
-use super::{again, losses, missing};
-use crate::measure::sweep::Sweep;
+use super::{again, losses, missing, reach, why};
+use crate::measure::sweep::{PROGRAM, Sweep};
 use crate::report::format::{duration, grouped, seconds_per, so_many, value};
 use crate::report::summary::{
     Extras, Paint, Style, WIDTH_MIN, columns, files, hanging, heading, more, one_line,
@@ -14,6 +14,8 @@ use crate::report::summary::{
 
 /// More kinds of failures than this are in the files.
 const FAILURES_MAX: usize = 12;
+/// More things that were reached, or never, are in the files.
+const REACHED_MAX: usize = 16;
 /// More lines of measures than this are in the files, as long as a few measures are shown.
 const LINES_MAX: usize = 42;
 const MEASURES_MIN: usize = 4;
@@ -46,6 +48,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     never_judged(&mut out, sweep, style);
     compared(&mut out, sweep, style);
     measures(&mut out, sweep, style);
+    reached(&mut out, sweep, style);
     if !extras.files.is_empty() {
         out.push('\n');
     }
@@ -138,6 +141,12 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
         let command = again(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("        {command}\n"));
     }
+    if let Some(first) = groups.iter().find(|group| group.expectation != PROGRAM) {
+        out.push_str(&format!(
+            "  why?  {}\n",
+            why(sweep, first.combination as usize, first.first_seed)
+        ));
+    }
     if groups.len() > FAILURES_MAX {
         let more = so_many((groups.len() - FAILURES_MAX) as u64, "more kind");
         out.push_str(&format!("  and {more}\n"));
@@ -162,6 +171,22 @@ fn never_judged(out: &mut String, sweep: &Sweep, style: Style) {
         finding(out, (Paint::Open, "not judged"), [&sweep.expectations[*id as usize], why], style);
     }
     more(out, open.len(), FAILURES_MAX, "");
+}
+
+fn reached(out: &mut String, sweep: &Sweep, style: Style) {
+    for (title, all) in
+        ["reached, in so many runs", "never reached"].into_iter().zip(reach::in_words(sweep))
+    {
+        if !all.is_empty() && !sweep.rows.is_empty() {
+            heading(out, title, style);
+            for line in
+                wrap(all.iter().take(REACHED_MAX).map(String::as_str), " · ", style.width - 2)
+            {
+                out.push_str(&format!("  {}\n", hanging(&line, 2, style.width)));
+            }
+            more(out, all.len(), REACHED_MAX, " in the files");
+        }
+    }
 }
 
 /// What the settings cost, side by side.

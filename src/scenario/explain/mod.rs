@@ -58,6 +58,7 @@ pub fn explain(plan: &Plan) -> String {
     let rows = plan.workloads.iter().map(|w| happening(&w.name, &w.what.says, &w.background));
     section(&mut out, "workloads", rows);
     section(&mut out, "faults", plan.faults.iter().map(fault));
+    section(&mut out, "swarm", plan.swarm.iter().flat_map(swarm));
     let rows = plan.installed.iter().map(|i| vec![words.hosts(&i.hosts), i.what.says.clone()]);
     section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
@@ -73,6 +74,22 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "expectations", plan.expects.iter().map(|one| expectation(plan, one)));
     section(&mut out, "values a sweep tries", plan.vary.iter().map(varied));
     out
+}
+
+fn swarm(swarm: &super::swarm::SwarmPlan) -> Vec<Cells> {
+    let beyond = if swarm.withholds { "faults are withheld" } else { "only safety is judged" };
+    let families = swarm
+        .families
+        .iter()
+        .map(|it| vec![it.name.clone(), format!("in {} of the seeds", amounts::odds(it.odds))]);
+    let budgets = swarm
+        .budgets
+        .iter()
+        .map(|it| vec!["budget".into(), format!("{}; beyond it {beyond}", it.says)]);
+    families
+        .chain(budgets)
+        .chain([vec!["healing".into(), format!("from {} on", clock(swarm.heal_at))]])
+        .collect()
 }
 
 /// The values of a path in one line, or each alternative with what it changes in a line of its own.

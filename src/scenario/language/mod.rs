@@ -8,6 +8,7 @@ mod expects;
 mod hosts;
 mod kb;
 mod story;
+mod swarm;
 mod words;
 
 pub use super::grammar::{Choice, Key, Kind, Spec};
@@ -54,6 +55,7 @@ pub static SCENARIO: Spec = spec(
             Number(437, 1258),
             "The code page of NetBIOS names: 850 (the default), 437, 852, 866, 1252 and others.",
         ),
+key("swarm", Table(&swarm::SWARM), "Each seed has only some families of the faults; then all heal."),
         key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
     ],
 )

@@ -49,6 +49,7 @@ const FAULT_KEYS: &[Key] = &[
     key("every", Range, "Again and again, from start to start."),
     key("until", Time, "With `every`: nothing starts at or after this."),
     key("lasts", Range, "How long. Default: for the rest of the run."),
+    key("family", Text, "In a swarm: with which others a seed has it or not. Default: its kind."),
 ];
 
 /// A step.

@@ -35,6 +35,7 @@ impl Build<'_> {
                     self.out.remark(warning.hint(format!("it would end at {heals}, not before")));
                 }
             }
+            let family = self.family(table);
             let made = made_label(table);
             let label = table.text("label").map(str::to_string).unwrap_or(made);
             let (Some(what), Some(schedule)) = (what, schedule) else {
@@ -46,9 +47,14 @@ impl Build<'_> {
             self.plain_labels.insert(slug(&label), label.clone());
             self.fault_labels.insert(label.clone(), FaultRef(self.plan.faults.len() as u32));
             let background = table.text("background").map(str::to_string);
-            let fault = FaultPlan { label, what, schedule, lasts, background, bundle };
+            let fault = FaultPlan { label, what, family, schedule, lasts, background, bundle };
             self.plan.faults.push(fault);
         }
+    }
+
+    /// Whether the plan lacks a fault of the file, for a mistake in it.
+    pub(super) fn has_unread_faults(&self) -> bool {
+        self.fault_labels.values().any(|fault| fault.0 == u32::MAX)
     }
 
     /// Labels are unique, also as measures write them; one made from the fault gets a number, one given twice

@@ -71,6 +71,12 @@ impl Build<'_> {
             let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
             let lacks = match definition.needs {
                 Needs::LookUps => (!self.plan.has_lookups()).then_some("nobody looks a name up"),
+                needs @ (Needs::Withholding | Needs::Exceeding) => {
+                    let swarm = self.plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
+                    swarm
+                        .is_none_or(|swarm| swarm.withholds != (needs == Needs::Withholding))
+                        .then_some("it has no swarm with such a budget")
+                }
                 needs => setups().find_map(|setup| setup.lacks(&self.plan, needs, &faults)),
             };
             if let Some(why) = lacks {
@@ -139,6 +145,14 @@ impl Build<'_> {
     /// The things that a word in capitals stands for; `None` if they cannot be listed.
     fn things(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
         match word {
+            "FAMILY" => Some(
+                self.plan
+                    .swarm
+                    .iter()
+                    .flat_map(|it| &it.families)
+                    .map(|it| it.name.clone())
+                    .collect(),
+            ),
             "LABEL" => Some(self.plan.faults.iter().map(part_of).collect()),
             _ => setups().find_map(|setup| setup.measured(&self.plan, word, within)),
         }

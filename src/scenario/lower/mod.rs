@@ -20,6 +20,7 @@ mod programs;
 mod registry;
 mod several;
 mod steps;
+mod swarm;
 mod words;
 mod workloads;
 
@@ -96,10 +97,12 @@ pub fn lower(
     build.installed();
     build.workloads();
     build.faults();
+    build.swarm();
     build.steps();
     build.name_bundles();
     build.probes();
     build.expects();
+    build.healing();
     build.kb();
     build.without_effect();
     build.idle_keys();

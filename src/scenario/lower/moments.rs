@@ -69,10 +69,12 @@ impl Build<'_> {
     /// `heal`, `heal of LABEL`, a label, or a time.
     pub(super) fn moment(&mut self, node: &Item) -> Option<Moment> {
         let text = node.text()?.trim();
+        if let ("heal", Some(swarm)) = (text, &self.plan.swarm) {
+            return Some(Moment::At(swarm.heal_at));
+        }
         if text == "heal" {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
-            let broken = self.fault_labels.values().any(|f| f.0 == u32::MAX);
-            if !any && !broken {
+            if !any && !self.has_unread_faults() {
                 let mistake = Mistake::new(node.span, "no fault of this scenario ever heals");
                 let mistake = mistake.hint("give one `lasts`");
                 self.out.add(mistake.based_on(Basis::Faults));

@@ -6,11 +6,13 @@ pub(crate) mod measures;
 mod narrator;
 mod news;
 pub(crate) mod now;
+mod packets;
 pub mod plan;
 mod probes;
 mod reading;
 mod registry;
 mod remarks;
+mod state;
 mod steps;
 mod witness;
 pub(crate) mod words;
@@ -38,7 +40,8 @@ pub(crate) static WINS: Protocol = Protocol {
         events: news::events,
         rules: None,
         narrator: narrator::narrator,
-        ..Watching::NOTHING
+        packet: packets::packet,
+        state: state::state,
     },
     ..Protocol::NOTHING
 };

@@ -27,6 +27,7 @@ pub fn failover() -> RunResult {
     let mut dice = Dice(7);
     RunResult {
         why: None,
+        swarm: None,
         labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
         title: "WINS primary failover".into(),

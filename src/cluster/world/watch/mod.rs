@@ -8,6 +8,7 @@ mod keys;
 mod look;
 mod narrator;
 mod oracles;
+mod state;
 mod words;
 
 use super::conditions::ExpectedQuirks;
@@ -20,6 +21,7 @@ use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
 pub(super) use narrator::narrator;
+pub(super) use state::state;
 
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::ClusterWorld;

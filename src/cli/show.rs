@@ -1,0 +1,96 @@
+//! `winstorm show`: what hosts hold at a moment of a run.
+
+use super::chosen::{ChosenRun, moment};
+use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style};
+use super::run::SummaryFormat;
+use crate::base::SimTime;
+use crate::explore::{RunOptions, TraceLine, Tracer, run, state};
+use crate::report::{state_json, state_text};
+use crate::scenario::{HostRef, Plan, nearest};
+use crate::sim::World;
+use clap::Args;
+
+#[derive(Args, Debug)]
+pub(super) struct ShowArguments {
+    #[command(flatten)]
+    chosen: ChosenRun,
+    /// The moment: `09:05` or `9h 5min`. What happens at that very time has happened. Default: the end.
+    #[arg(long, value_name = "T")]
+    at: Option<String>,
+    /// Only this host; may be given several times.
+    #[arg(long, value_name = "HOST")]
+    host: Vec<String>,
+    /// All rows of long tables.
+    #[arg(long, conflicts_with = "format")]
+    full: bool,
+    /// What to print; JSON has all rows.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+/// When faults are to end: a result has that only as far as its run went.
+#[derive(Default)]
+struct FaultEnds(Vec<Option<SimTime>>);
+
+impl Tracer for FaultEnds {
+    fn begin(&mut self, _: &[String], faults: &[(SimTime, Option<SimTime>)]) {
+        self.0 = faults.iter().map(|fault| fault.1).collect();
+    }
+
+    fn wants(&mut self, _: SimTime) -> bool {
+        false
+    }
+
+    fn line(&mut self, _: &TraceLine<'_>) {}
+}
+
+pub(super) fn main(arguments: &ShowArguments) -> Result<Exit, Exit> {
+    let plan = arguments.chosen.load()?;
+    let at = arguments
+        .at
+        .as_deref()
+        .map_or(Ok(SimTime::ZERO + plan.duration), |text| moment("--at", text, &plan))?;
+    let mut hosts =
+        arguments.host.iter().map(|name| host(name, &plan)).collect::<Result<Vec<_>, _>>()?;
+    if hosts.is_empty() {
+        hosts.extend(plan.host_refs());
+    }
+    let (mut tables, mut ends) = (Vec::new(), FaultEnds::default());
+    let bar = progress_bar(at.0, "{wide_bar} {percent} % of simulated time, {eta} to go");
+    let mut progress = |now: SimTime| {
+        bar.set_position(now.0);
+        true
+    };
+    let mut at_end = |world: &World| tables = state(&plan, world, at, &hosts);
+    let options = RunOptions {
+        seed: arguments.chosen.seed,
+        until: Some(at),
+        tracers: vec![&mut ends],
+        progress: Some(&mut progress),
+        at_end: Some(&mut at_end),
+        ..RunOptions::default()
+    };
+    let result = run(&arguments.chosen.name(), &plan, options).map_err(|e| fault(&e))?;
+    bar.finish_and_clear();
+    let lasting = result
+        .faults
+        .iter()
+        .zip(ends.0)
+        .filter(|(span, end)| span.until >= at.as_secs_f64() && *end != Some(at));
+    let faults: Vec<_> = lasting.map(|(span, _)| span).collect();
+    match arguments.format {
+        SummaryFormat::Text => {
+            print_styled(&state_text(&result, &faults, &tables, arguments.full, style()))?
+        }
+        SummaryFormat::Json => print_json(&state_json(&result, &faults, &tables))?,
+    }
+    Ok(Exit::Success)
+}
+
+fn host(name: &str, plan: &Plan) -> Result<HostRef, Exit> {
+    plan.host_refs().find(|&host| plan.name_of(host) == name).ok_or_else(|| {
+        let near = nearest(name, plan.hosts.iter().map(|host| host.name.as_str()));
+        let near = near.map(|near| format!("; did you mean `{near}`?"));
+        mistake!("--host {name}: there is no such host{}", near.unwrap_or_default())
+    })
+}

@@ -1,0 +1,40 @@
+//! The state of hosts at a moment: what any host has, and what each protocol adds.
+
+use crate::base::SimTime;
+use crate::measure::{StateHead, StateTable, StateTables};
+use crate::protocols::protocols;
+use crate::scenario::{Glance, HostRef, Plan, away};
+use crate::sim::World;
+use crate::sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
+
+const HOSTS: StateHead = ("hosts", &["state", "subnet", "address"]);
+const QUEUES: StateHead = ("queues", &["processor", "changes", "queries", "stream segments"]);
+
+/// The tables of these hosts, in a world that has run until `at`.
+pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
+    let mut out = StateTables::default();
+    let of_protocols = protocols().map(|protocol| protocol.watching.state);
+    for tell in [of_any_host as fn(&Glance<'_>, &mut StateTables)].into_iter().chain(of_protocols) {
+        for &me in hosts {
+            out.host = plan.name_of(me).into();
+            tell(&Glance { plan, world, me, at }, &mut out);
+        }
+    }
+    out.tables
+}
+
+fn of_any_host(glance: &Glance<'_>, out: &mut StateTables) {
+    let host = glance.host();
+    let state = away(glance.me, glance.world).unwrap_or("on").trim_start_matches("is ");
+    let address =
+        if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
+    out.row(HOSTS, &[&state, &glance.plan.subnets[host.subnet().index()].name, &address]);
+    if let Some(cpu) = host.hardware().filter(|_| host.is_up()).map(|hardware| hardware.cpu()) {
+        let [changes, queries, segments] =
+            [NAME_CHANGES, QUERIES, REPLICATION].map(|queue| cpu.waiting(queue));
+        out.row(
+            QUEUES,
+            &[&if cpu.is_busy() { "busy" } else { "idle" }, &changes, &queries, &segments],
+        );
+    }
+}

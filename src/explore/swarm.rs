@@ -1,0 +1,116 @@
+//! A swarm in a run: which faults this seed has, whether each keeps to the budgets, and what follows for the
+//! verdicts.
+
+use crate::base::{SimTime, Streams};
+use crate::measure::{ExpectationResult, Expected, Measure, SwarmResult, Verdict, faults};
+use crate::scenario::{FaultBudget, HostRef, Occurrence, Plan};
+use crate::sim::World;
+use std::collections::BTreeSet;
+
+/// Takes out what this seed has not, and ends the rest when healing begins.
+pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams) {
+    let Some(swarm) = &plan.swarm else { return };
+    let on = swarm.families_of(streams);
+    all.retain_mut(|one| {
+        let fault = &plan.faults[one.fault.index()];
+        if one.until.is_some() || !fault.what.is_over_at_once {
+            one.until = Some(one.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
+        }
+        one.from < swarm.heal_at && on.contains(&fault.family.as_str())
+    });
+}
+
+/// Holds faults against budgets when they are about to begin: only then is it known whom a role means.
+pub(super) struct Budgets {
+    families: Vec<String>,
+    /// Faults that have begun: their ends and their victims.
+    lasting: Vec<(SimTime, Vec<HostRef>)>,
+    withheld: u64,
+    /// When a fault first went beyond which.
+    beyond: Option<(SimTime, String)>,
+}
+
+impl Budgets {
+    pub fn new(plan: &Plan, streams: Streams) -> Budgets {
+        let families =
+            plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams)).map(String::from);
+        Budgets { families: families.collect(), lasting: Vec::new(), withheld: 0, beyond: None }
+    }
+
+    /// Whether an occurrence may begin. One that may not is over at once, and says why.
+    pub fn admits(&mut self, next: &mut Occurrence, plan: &Plan, world: &World) -> bool {
+        let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
+            return true;
+        };
+        let target = plan.faults[next.fault.index()].what.hosts.as_ref();
+        let victims = target.map_or(Vec::new(), |target| target.now(&next.hosts, world));
+        let until = next.until.unwrap_or(next.from);
+        self.lasting.retain(|(until, _)| *until > next.from);
+        let is_exceeded = |budget: &&FaultBudget| {
+            let count = match &budget.hosts {
+                None => self.lasting.len() + 1,
+                Some(hosts) if victims.iter().all(|victim| !hosts.contains(victim)) => {
+                    return false;
+                }
+                Some(hosts) => {
+                    let all = self.lasting.iter().flat_map(|(_, hit)| hit).chain(&victims);
+                    all.filter(|hit| hosts.contains(hit)).collect::<BTreeSet<_>>().len()
+                }
+            };
+            budget.at_once.is_some_and(|most| count as u64 > most)
+                || budget.lasts.is_some_and(|most| until.since(next.from) > most)
+        };
+        match swarm.budgets.iter().find(is_exceeded) {
+            Some(_) if swarm.withholds => {
+                self.withheld += 1;
+                (next.hosts, next.until, next.in_vain) =
+                    (victims, Some(next.from), Some("withheld by the budget"));
+                return false;
+            }
+            Some(budget) => _ = self.beyond.get_or_insert((next.from, budget.says.clone())),
+            None => {}
+        }
+        self.lasting.push((until, victims));
+        true
+    }
+
+    /// How often each family has struck, and what became of the budgets.
+    pub fn measures(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Measure> {
+        let Some(swarm) = &plan.swarm else { return Vec::new() };
+        let struck =
+            || occurrences.iter().filter(|one| one.packets.is_some() && one.in_vain.is_none());
+        let families = swarm.families.iter().map(|family| {
+            let count =
+                struck().filter(|one| plan.faults[one.fault.index()].family == family.name).count();
+            faults::FAMILY.count(&[&family.name], count as f64)
+        });
+        let budget = (!swarm.budgets.is_empty()).then(|| match swarm.withholds {
+            true => faults::WITHHELD.count(&[], self.withheld as f64),
+            false => faults::BEYOND.count(&[], f64::from(self.beyond.is_some())),
+        });
+        families.chain(budget).collect()
+    }
+
+    /// Beyond a budget nothing is promised but safety: what broke later, and is neither a rule nor a `never`,
+    /// is not judged.
+    pub fn excuse(&self, expectations: &mut [ExpectationResult]) {
+        let Some((since, _)) = self.beyond else { return };
+        for one in expectations.iter_mut().filter(|one| one.kind != Expected::Never) {
+            if one.breach.take_if(|breach| breach.rule.is_none() && breach.at >= since).is_some() {
+                one.verdict = Verdict::NotJudged;
+                one.detail = format!("faults went beyond the budget at {since}; {}", one.detail);
+            }
+        }
+    }
+
+    pub fn result(&self, plan: &Plan) -> Option<SwarmResult> {
+        let swarm = plan.swarm.as_ref()?;
+        let (on, off) = swarm
+            .families
+            .iter()
+            .map(|it| it.name.clone())
+            .partition(|it| self.families.contains(it));
+        let beyond = self.beyond.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
+        Some(SwarmResult { on, off, withheld: self.withheld, beyond })
+    }
+}

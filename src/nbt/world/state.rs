@@ -1,0 +1,32 @@
+//! The names that a host holds and has cached, as `nbtstat -n` and `nbtstat -c` show them.
+
+use crate::measure::{StateHead, StateTables};
+use crate::nbt::{NameState, NameUse, Registrar};
+use crate::scenario::Glance;
+
+const NAMES: StateHead = ("names held", &["name", "kind", "state"]);
+const SERVERS: StateHead = ("name servers in use", &["server"]);
+const CACHE: StateHead = ("names cached", &["name", "address", "expires"]);
+
+pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+    let Some(nbt) = glance.host().nbt() else { return };
+    for own in nbt.owned_names() {
+        let state = match own.state {
+            NameState::Registering => "being registered".into(),
+            NameState::Registered { by: Registrar::Wins(server) } => {
+                format!("registered with {}", glance.who(server))
+            }
+            NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
+            NameState::Conflict => "in conflict".into(),
+            NameState::Released => "released".into(),
+        };
+        out.row(
+            NAMES,
+            &[&own.name, &if own.kind == NameUse::Group { "group" } else { "unique" }, &state],
+        );
+    }
+    nbt.current_server().into_iter().for_each(|server| out.row(SERVERS, &[&glance.who(server)]));
+    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > glance.at) {
+        out.row(CACHE, &[&name, &address, &glance.when_at(expires)]);
+    }
+}

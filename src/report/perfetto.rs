@@ -1,0 +1,245 @@
+//! A trace for Perfetto (<https://ui.perfetto.dev>), in the Trace Event Format as JSON.
+//!
+//! Each actor is a process. Its first thread has what it does, sends and takes, as slices of a nanosecond
+//! between which messages are flows. Each transaction and each occurrence of a fault is one slice on a thread
+//! of its own, so that no two slices of a track overlap in part, which Perfetto counts as an error. Times count
+//! from the start of the run: as a decimal number the microseconds of a date are only good to 128 ns.
+
+use crate::base::{ActorId, SimDuration, SimTime};
+use crate::measure::{FaultSpan, Incident, PacketWords};
+use crate::net::DropCause;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+
+/// Messages that are remembered: one that is taken after so many others were sent gets no flow.
+const MESSAGES_MAX: usize = 200_000;
+
+/// A transaction is over after so much silence; its number may come again.
+const SILENCE: SimDuration = SimDuration::from_mins(1);
+
+/// A trace being written.
+pub struct PerfettoWriter<W> {
+    out: W,
+    actors: Vec<String>,
+    /// By actor: where its track has room for the next slice, once it has a track.
+    free_from: Vec<Option<u64>>,
+    /// The latest thread and flow.
+    threads: u64,
+    flows: u64,
+    messages: BTreeMap<u64, SentMessage>,
+    transactions: BTreeMap<u64, OpenTransaction>,
+    /// The same, by their latest moments.
+    by_age: BTreeSet<(SimTime, u64)>,
+}
+
+#[derive(Clone)]
+struct SentMessage {
+    by: ActorId,
+    slice_ns: u64,
+    label: String,
+    transaction: Option<u64>,
+}
+
+struct OpenTransaction {
+    by: ActorId,
+    name: String,
+    from: SimTime,
+    until: SimTime,
+}
+
+/// Nanoseconds as the microseconds of the format, to the last digit.
+fn micros(ns: u64) -> String {
+    format!("{}.{:03}", ns / 1000, ns % 1000)
+}
+
+/// Process 0 is the kernel's idle task to Perfetto, and a thread with the number of its process the main one.
+fn process_of(actor: ActorId) -> u64 {
+    u64::from(actor.0) + 2
+}
+
+/// The process that has the faults.
+const FAULTS: u64 = 1;
+
+/// Every function fails as its writer does.
+impl<W: Write> PerfettoWriter<W> {
+    /// Begins a trace.
+    pub fn new(mut out: W) -> io::Result<PerfettoWriter<W>> {
+        let first = json!({ "ph": "M", "name": "process_name", "pid": FAULTS, "tid": FAULTS, "args": { "name": "faults" } });
+        write!(out, "{{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n{first}")?;
+        let (actors, free_from, messages, transactions, by_age) = Default::default();
+        Ok(PerfettoWriter {
+            out,
+            actors,
+            free_from,
+            threads: 0,
+            flows: 0,
+            messages,
+            transactions,
+            by_age,
+        })
+    }
+
+    /// The actors of the run, before anything happens.
+    pub fn set_actors(&mut self, actors: &[String]) {
+        (self.actors, self.free_from) = (actors.to_vec(), vec![None; actors.len()]);
+        self.threads = process_of(ActorId(actors.len() as u32));
+    }
+
+    /// Something happened.
+    pub fn incident(&mut self, incident: &Incident) -> io::Result<()> {
+        self.mark(incident.actor, incident.at, &incident.says, json!({ "kind": incident.kind }))
+            .map(drop)
+    }
+
+    /// A message was sent.
+    pub fn sent(
+        &mut self,
+        at: SimTime,
+        message: u64,
+        by: ActorId,
+        words: &PacketWords,
+    ) -> io::Result<()> {
+        let args = json!({ "message": message, "says": words.says });
+        let slice_ns = self.mark(by, at, &format!("sends {}", words.label), args)?;
+        let (label, transaction) = (words.label.clone(), words.transaction);
+        self.messages.insert(message, SentMessage { by, slice_ns, label, transaction });
+        if self.messages.len() > MESSAGES_MAX {
+            self.messages.pop_first();
+        }
+        self.close_transactions(SimTime(at.0.saturating_sub(SILENCE.0)))?;
+        if let Some(key) = transaction {
+            let new = || OpenTransaction { by, name: words.says.clone(), from: at, until: at };
+            self.transactions.entry(key).or_insert_with(new);
+        }
+        self.goes_on(transaction, at);
+        Ok(())
+    }
+
+    /// A host has taken it.
+    pub fn taken(&mut self, at: SimTime, message: u64, by: ActorId) -> io::Result<()> {
+        let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
+        let slice_ns =
+            self.mark(by, at, &format!("takes {}", sent.label), json!({ "message": message }))?;
+        self.goes_on(sent.transaction, at);
+        self.flows += 1;
+        for (phase, actor, ns) in
+            [(r#""s""#, sent.by, sent.slice_ns), (r#""f","bp":"e""#, by, slice_ns)]
+        {
+            let (id, pid, ts, name) =
+                (self.flows, process_of(actor), micros(ns), json!(sent.label));
+            writeln!(self.out, ",")?;
+            write!(
+                self.out,
+                r#"{{"ph":{phase},"cat":"message","name":{name},"id":{id},"pid":{pid},"tid":{pid},"ts":{ts}}}"#
+            )?;
+        }
+        Ok(())
+    }
+
+    /// It was lost.
+    pub fn lost(&mut self, at: SimTime, message: u64, cause: DropCause) -> io::Result<()> {
+        let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
+        self.mark(
+            sent.by,
+            at,
+            &format!("{} is lost: {cause}", sent.label),
+            json!({ "message": message }),
+        )
+        .map(drop)
+    }
+
+    /// Ends the trace, with the faults of the run.
+    pub fn finish(&mut self, faults: &[FaultSpan]) -> io::Result<()> {
+        self.close_transactions(SimTime::MAX)?;
+        for fault in faults {
+            let [from, until] =
+                [fault.from, fault.until].map(|seconds| SimTime((seconds * 1e9).round() as u64));
+            self.on_own_thread(FAULTS, "fault", &fault.title(), (from, until))?;
+        }
+        writeln!(self.out, "\n]}}")
+    }
+
+    /// What it was written to.
+    pub fn into_inner(self) -> W {
+        self.out
+    }
+
+    fn goes_on(&mut self, transaction: Option<u64>, at: SimTime) {
+        if let Some((key, open)) =
+            transaction.and_then(|key| Some((key, self.transactions.get_mut(&key)?)))
+        {
+            self.by_age.remove(&(std::mem::replace(&mut open.until, at), key));
+            self.by_age.insert((at, key));
+        }
+    }
+
+    fn close_transactions(&mut self, before: SimTime) -> io::Result<()> {
+        while let Some(&(_, key)) = self.by_age.first().filter(|(until, _)| *until < before) {
+            self.by_age.pop_first();
+            if let Some(open) = self.transactions.remove(&key) {
+                self.on_own_thread(
+                    process_of(open.by),
+                    "transaction",
+                    &open.name,
+                    (open.from, open.until),
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn on_own_thread(
+        &mut self,
+        pid: u64,
+        category: &str,
+        name: &str,
+        (from, until): (SimTime, SimTime),
+    ) -> io::Result<()> {
+        self.threads += 1;
+        self.name("thread_name", (pid, self.threads), name)?;
+        self.slice(
+            (pid, self.threads),
+            [category, name],
+            (from.0, until.since(from).0.max(1)),
+            json!({}),
+        )
+    }
+
+    /// A slice on an actor's own track; returns its time. Those of one moment stand two nanoseconds apart, so
+    /// that a flow has one slice to hold on to.
+    fn mark(&mut self, actor: ActorId, at: SimTime, name: &str, args: Value) -> io::Result<u64> {
+        let (place, track) = (actor.0 as usize, (process_of(actor), process_of(actor)));
+        let ns = at.0.max(self.free_from[place].unwrap_or(0));
+        if self.free_from[place].replace(ns + 2).is_none() {
+            let own = self.actors[place].clone();
+            ["process_name", "thread_name"]
+                .into_iter()
+                .try_for_each(|what| self.name(what, track, &own))?;
+        }
+        self.slice(track, ["host", name], (ns, 1), args).map(|()| ns)
+    }
+
+    fn name(&mut self, what: &str, (pid, tid): (u64, u64), name: &str) -> io::Result<()> {
+        write!(
+            self.out,
+            ",\n{}",
+            json!({ "ph": "M", "name": what, "pid": pid, "tid": tid, "args": { "name": name } })
+        )
+    }
+
+    fn slice(
+        &mut self,
+        (pid, tid): (u64, u64),
+        [cat, name]: [&str; 2],
+        (ns, length): (u64, u64),
+        args: Value,
+    ) -> io::Result<()> {
+        let (name, ts, dur) = (json!(name), micros(ns), micros(length));
+        writeln!(self.out, ",")?;
+        write!(
+            self.out,
+            r#"{{"ph":"X","cat":"{cat}","name":{name},"pid":{pid},"tid":{tid},"ts":{ts},"dur":{dur},"args":{args}}}"#
+        )
+    }
+}

@@ -1,0 +1,87 @@
+//! What `show` prints.
+
+use super::format::{clock, title_of};
+use super::json::{InOrder, compact};
+use super::summary::{Paint, Style, columns, heading, more, one_line};
+use crate::measure::{FaultSpan, RunResult, StateTable};
+use serde::Serialize;
+
+/// Rows of a table, unless all are asked for.
+const ROWS_MAX: usize = 40;
+
+fn column_names(table: &StateTable) -> impl Iterator<Item = String> {
+    ["host"].iter().chain(table.head.1).map(ToString::to_string)
+}
+
+/// The state at the end of a run as text; `faults` are those in force then.
+pub fn state_text(
+    result: &RunResult,
+    faults: &[&FaultSpan],
+    tables: &[StateTable],
+    full: bool,
+    style: Style,
+) -> String {
+    let title = style.paint(Paint::Strong, &one_line(title_of(result)));
+    let mut out =
+        format!("{title} · seed {} · at {}\n", result.seed, clock(result.sim_time.as_secs_f64()));
+    if !faults.is_empty() {
+        heading(&mut out, "faults in force", style);
+    }
+    out.extend(
+        faults
+            .iter()
+            .map(|fault| format!("  {} since {}\n", one_line(&fault.title()), clock(fault.from))),
+    );
+    for table in tables {
+        out.push_str(&format!("\n{}\n", style.paint(Paint::Strong, table.head.0)));
+        let shown = if full { table.rows.len() } else { ROWS_MAX };
+        let cells = table
+            .rows
+            .iter()
+            .take(shown)
+            .map(|row| row.iter().map(|cell| one_line(cell)).collect());
+        let rows: Vec<Vec<String>> =
+            [column_names(table).collect()].into_iter().chain(cells).collect();
+        let widest =
+            |column: usize| rows.iter().map(|row| columns(&row[column])).max().unwrap_or(0);
+        let widths: Vec<usize> = (0..rows[0].len()).map(widest).collect();
+        for (n, row) in rows.iter().enumerate() {
+            let line: String =
+                row.iter().zip(&widths).map(|(cell, wide)| format!("  {cell:wide$}")).collect();
+            let line = line.trim_end();
+            out.extend([
+                if n == 0 { style.paint(Paint::Dim, line) } else { line.into() },
+                "\n".into(),
+            ]);
+        }
+        more(&mut out, table.rows.len(), shown, " with --full");
+    }
+    out
+}
+
+#[derive(Serialize)]
+struct StateJson<'a> {
+    scenario: &'a str,
+    seed: u64,
+    time_ns: u64,
+    faults: Vec<String>,
+    tables: InOrder<Vec<InOrder<&'a String>>>,
+}
+
+/// The same as one object, with every row: `tables` has a list of rows under each title.
+pub fn state_json<'a>(
+    result: &'a RunResult,
+    faults: &[&FaultSpan],
+    tables: &'a [StateTable],
+) -> String {
+    let rows = |table: &'a StateTable| {
+        table.rows.iter().map(|row| InOrder(column_names(table).zip(row).collect())).collect()
+    };
+    compact(&StateJson {
+        scenario: &result.scenario,
+        seed: result.seed,
+        time_ns: result.sim_time.nanos(),
+        faults: faults.iter().map(|fault| fault.title()).collect(),
+        tables: InOrder(tables.iter().map(|table| (table.head.0.into(), rows(table))).collect()),
+    })
+}

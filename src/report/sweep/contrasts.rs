@@ -1,0 +1,160 @@
+//! What stands out in a sweep: differences between settings seed by seed, runs far from the others, and heat
+//! maps over two settings.
+
+use super::json::tally;
+use super::stats::{Subject, telling};
+use crate::measure::sweep::Sweep;
+use crate::report::Chart;
+use crate::report::chart::ChartLine;
+use crate::report::format::{capital, escape, in_order_once, quantile, value};
+use crate::report::html::{Html, td};
+
+/// Measures that get a chart of differences, and a heat map.
+const MEASURES_MAX: usize = 3;
+const OUTLIERS_MAX: usize = 20;
+/// Of fewer runs none is an outlier.
+const RUNS_MIN: usize = 8;
+/// Pairs of settings that get heat maps.
+const PAIRS_MAX: usize = 3;
+
+/// `+3 s`, `-12 %`.
+pub fn signed(difference: f64, unit: &str) -> String {
+    let sign = if difference < 0.0 { "-" } else { "+" };
+    format!("{sign}{}", value(difference.abs(), unit))
+}
+
+/// For the measures that matter most: by how much each setting differs from the first, a dot for each seed.
+pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
+    let chart = |subject: &Subject| {
+        let first = sweep.combinations.first()?.label(&sweep.axes);
+        let (name, what) =
+            (format!("difference {}", subject.name), format!("less or more than with {first}"));
+        let title = format!("{}: difference on the same seed", capital(&subject.name));
+        let mut chart = Chart::strips(&name, title, what, &subject.unit);
+        chart.subtitle =
+            format!("{} · against {first} · a dot: a seed; line: the median", sweep.title);
+        for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
+            let differences = subject.differences(sweep, c);
+            let points = differences.iter().map(|&by| (by, 0.0)).collect();
+            let note = match differences.is_empty() {
+                true => "no seed has it with both".into(),
+                false => format!("median {}", signed(quantile(&differences, 500), &subject.unit)),
+            };
+            chart.lines.push(ChartLine {
+                note,
+                ..ChartLine::new(combination.label(&sweep.axes), true, points)
+            });
+        }
+        let differs = chart.lines.iter().flat_map(|line| &line.points).any(|point| point.0 != 0.0);
+        differs.then_some(chart)
+    };
+    telling(sweep).iter().filter_map(chart).take(MEASURES_MAX).collect()
+}
+
+/// A run far from the others of its setting.
+pub struct Outlier {
+    pub subject: Subject,
+    pub combination: usize,
+    pub seed: u64,
+    pub figure: f64,
+    pub median: f64,
+}
+
+/// For each measure and setting the farthest run beyond Tukey's outer fences: three times the distance between
+/// the quartiles from them.
+pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
+    let farthest = |subject: &Subject, combination| {
+        let values = subject.values(sweep, combination);
+        let [low, median, high] =
+            (values.len() >= RUNS_MIN).then(|| [250, 500, 750].map(|q| quantile(&values, q)))?;
+        // Where most runs are the same to the last digit, not every other one is far out.
+        let reach = (3.0 * (high - low)).max(median.abs() / 100.0);
+        let beyond = |figure: f64| (low - figure).max(figure - high) - reach;
+        let runs = subject.by_seed(sweep, combination).into_iter().rev();
+        let (seed, figure) = runs.max_by(|a, b| beyond(a.1).total_cmp(&beyond(b.1)))?;
+        (beyond(figure) > 0.0).then(|| Outlier {
+            subject: subject.clone(),
+            combination,
+            seed,
+            figure,
+            median,
+        })
+    };
+    let subjects = telling(sweep);
+    let all = subjects
+        .iter()
+        .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
+    all.take(OUTLIERS_MAX).collect()
+}
+
+/// For each two things that vary: the share of runs that fail, and the medians of what matters most.
+pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
+    let axes: Vec<usize> =
+        (0..sweep.axes.len()).filter(|&axis| values_on(sweep, axis).len() > 1).collect();
+    let pairs = (0..axes.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
+    for pair in pairs.map(|pair| pair.map(|place| axes[place])).take(PAIRS_MAX) {
+        page.heading(&format!("Heat maps: {} and {}", sweep.axes[pair[0]], sweep.axes[pair[1]]));
+        let others =
+            if axes.len() > 2 { " A cell has the runs of all other settings." } else { "" };
+        page.paragraph("soft", &format!("The stronger the colour, the higher the figure.{others}"));
+        heat_map(page, sweep, pair, ("Runs that fail", "%"), |cell| {
+            let failed: u64 = cell.iter().map(|&c| tally(sweep, c)[1]).sum();
+            let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
+            (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
+        });
+        for subject in telling(sweep).iter().take(MEASURES_MAX) {
+            let title = format!("{}: median of the runs", capital(&subject.name));
+            heat_map(page, sweep, pair, (&title, &subject.unit), |cell| {
+                let mut values: Vec<f64> =
+                    cell.iter().flat_map(|&c| subject.values(sweep, c)).collect();
+                values.sort_by(f64::total_cmp);
+                (!values.is_empty()).then(|| quantile(&values, 500))
+            });
+        }
+    }
+}
+
+fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
+    in_order_once(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
+}
+
+/// A table with its figures in it, so that it is read without colours too.
+fn heat_map(
+    page: &mut Html,
+    sweep: &Sweep,
+    [down, across]: [usize; 2],
+    (title, unit): (&str, &str),
+    figure: impl Fn(&[usize]) -> Option<f64>,
+) {
+    let (rows, columns) = (values_on(sweep, down), values_on(sweep, across));
+    let at = |row: &str, column: &str| {
+        let is_here = |&c: &usize| {
+            [down, across].map(|axis| &*sweep.combinations[c].values[axis]) == [row, column]
+        };
+        figure(&Vec::from_iter((0..sweep.combinations.len()).filter(is_here)))
+    };
+    let figures: Vec<Vec<_>> =
+        rows.iter().map(|row| columns.iter().map(|column| at(row, column)).collect()).collect();
+    let all = || figures.iter().flatten().flatten().copied();
+    let (low, high) =
+        (all().fold(f64::INFINITY, f64::min), all().fold(f64::NEG_INFINITY, f64::max));
+    let cell = |figure: &Option<f64>| match *figure {
+        None => td("n soft", "not measured"),
+        Some(figure) => {
+            let heat = if high > low { 0.6 * (figure - low) / (high - low) } else { 0.0 };
+            let text = escape(&value(figure, unit));
+            format!("<td class=\"n\" style=\"background:rgba(230,110,30,{heat:.2})\">{text}</td>")
+        }
+    };
+    page.markup(&format!("<h3>{}</h3>", escape(title)));
+    let [down, across] =
+        [down, across].map(|axis| sweep.axes[axis].rsplit('.').next().unwrap_or_default());
+    let head = Vec::from_iter(
+        [format!("{down} ↓  {across} →")]
+            .into_iter()
+            .chain(columns.iter().map(|it| format!("#{it}"))),
+    );
+    let rows =
+        rows.iter().zip(&figures).map(|(name, row)| [td("", name), row.iter().map(cell).collect()]);
+    page.table(&head.iter().map(String::as_str).collect::<Vec<_>>(), rows);
+}

@@ -1,0 +1,137 @@
+//! `[swarm]`: families, budgets, and the time of healing.
+
+use super::Build;
+use crate::base::{Odds, SimTime};
+use crate::measure::definition::slug;
+use crate::scenario::diagnose::{Basis, Mistake, nearest};
+use crate::scenario::document::{Item, Table};
+use crate::scenario::expectation::{ExpectKind, Moment};
+use crate::scenario::language::FAULT;
+use crate::scenario::swarm::{FaultBudget, FaultFamily, SwarmPlan};
+use crate::scenario::types::FaultRef;
+use crate::scenario::values;
+
+const HALF: Odds = Odds { numerator: 1, denominator: 2 };
+const ALL: Odds = Odds { numerator: 1, denominator: 1 };
+
+impl Build<'_> {
+    /// The family of a fault: its kind, unless it says another.
+    pub(super) fn family(&mut self, fault: &Table) -> String {
+        if let Some(node) = fault.get("family") {
+            if self.root.get("swarm").is_none() {
+                self.out.refuse(
+                    node.span,
+                    "only a swarm has families",
+                    "add [swarm], or leave it out",
+                );
+            } else if node.text().is_some_and(|name| slug(name).is_empty()) {
+                self.mistake(
+                    node.span,
+                    "a family needs a letter or a digit: a measure is named after it",
+                );
+            }
+        }
+        let kind = fault.entries.iter().find(|entry| !FAULT.is_beside(&entry.key));
+        slug(fault.text("family").or(kind.map(|entry| &*entry.key)).unwrap_or_default())
+    }
+
+    pub(super) fn swarm(&mut self) {
+        let Some(table) = self.root.get("swarm").and_then(Item::table) else { return };
+        let odds = table.parse("odds", values::odds).unwrap_or(HALF);
+        let mut families: Vec<FaultFamily> = Vec::new();
+        for fault in &self.plan.faults {
+            if families.iter().all(|known| known.name != fault.family) {
+                families.push(FaultFamily { name: fault.family.clone(), odds });
+            }
+        }
+        if self.root.items("fault").is_empty() {
+            self.out.refuse(table.start(), "this swarm has no faults", "add some with [[fault]]");
+        }
+        for (node, name) in
+            table.items("always").iter().filter_map(|node| Some((node, node.text()?)))
+        {
+            let names: Vec<&str> = families.iter().map(|family| &*family.name).collect();
+            let unknown = Mistake::new(node.span, format!("unknown family `{name}`"))
+                .suggest(nearest(name, names.iter().copied()))
+                .note(format!("families: {}", names.join(", ")));
+            match families.iter_mut().find(|family| family.name == slug(name)) {
+                Some(family) => family.odds = ALL,
+                None if self.has_unread_faults() => {}
+                None => self.out.add(unknown.based_on(Basis::Faults)),
+            }
+        }
+        let budgets = table.items("budget").iter().filter_map(|node| self.budget(node)).collect();
+        if table.get("beyond").is_some() && table.items("budget").is_empty() {
+            self.out.refuse(
+                table.span("beyond"),
+                "there is no budget to go beyond",
+                "add `budget`",
+            );
+        }
+        let heal_at = self.start(table, "heal_at");
+        for (fault, plan) in (0..).map(FaultRef).zip(&self.plan.faults) {
+            let begins = self.when(Moment::FaultBegins(fault)).map(|when| when.earliest);
+            if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
+                let message = format!("the fault `{}` would begin only after this", plan.label);
+                self.out.refuse(
+                    table.span("heal_at"),
+                    message,
+                    "heal later, or let it come earlier",
+                );
+            }
+        }
+        let (heal_at, withholds) =
+            (heal_at.unwrap_or_default(), table.text("beyond") != Some("safety-only"));
+        self.plan.swarm = Some(SwarmPlan { families, heal_at, budgets, withholds });
+    }
+
+    fn budget(&mut self, node: &Item) -> Option<FaultBudget> {
+        let table = node.table()?;
+        let hosts = table.get("hosts").map(|node| self.host_set(node));
+        let (at_once, lasts) = (table.count("at_once"), table.parse("lasts", values::interval));
+        if table.entries.iter().all(|entry| entry.key == "hosts") {
+            self.out.refuse(node.span, "this budget limits nothing", "add at_once or lasts");
+        }
+        if let Some(hosts) =
+            hosts.as_ref().filter(|hosts| !hosts.is_empty() && !self.has_unread_faults())
+        {
+            let targets = || self.plan.faults.iter().filter_map(|fault| fault.what.hosts.as_ref());
+            let hit =
+                hosts.iter().filter(|host| targets().any(|it| it.hosts.contains(host))).count();
+            if hit == 0 || lasts.is_none() && at_once.is_some_and(|most| most >= hit as u64) {
+                let remark = Mistake::new(node.span, "no fault can go beyond this budget");
+                self.out.remark(
+                    remark.hint(format!("faults have {hit} of its hosts among their victims")),
+                );
+            }
+        }
+        let of = hosts.as_ref().map_or("faults".into(), |hosts| self.words().hosts(hosts));
+        let limits = [
+            at_once.map(|n| format!("{n} at a time")),
+            lasts.map(|time| format!("for {time} at most")),
+        ];
+        let says = format!("{of}: {}", limits.into_iter().flatten().collect::<Vec<_>>().join(", "));
+        Some(FaultBudget { says, hosts, at_once, lasts })
+    }
+
+    /// Healing has to come to something.
+    pub(super) fn healing(&mut self) {
+        let Some(heal_at) = self.plan.swarm.as_ref().map(|swarm| swarm.heal_at) else { return };
+        let is_after = |moment| self.when(moment).is_some_and(|when| when.earliest >= heal_at);
+        let converges = self.plan.expects.iter().any(|expect| match expect.kind {
+            ExpectKind::Goal { after, .. } => is_after(after),
+            ExpectKind::Always(it) | ExpectKind::Never(it) | ExpectKind::Reach(it) => {
+                is_after(it.from)
+            }
+        });
+        let are_read =
+            self.plan.expects.len() == self.root.items("expect").len() && heal_at > SimTime::ZERO;
+        if are_read && !converges {
+            let mistake = Mistake::new(
+                self.root.inner("swarm").span("heal_at"),
+                "nothing has to converge after this",
+            );
+            self.out.add(mistake.hint("expect a goal with after = \"heal\""));
+        }
+    }
+}

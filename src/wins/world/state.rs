@@ -1,0 +1,27 @@
+//! The database of a WINS server as a table.
+
+use crate::measure::{StateHead, StateTables};
+use crate::scenario::Glance;
+use crate::scenario::parameters::word_of;
+
+const RECORDS: StateHead =
+    ("WINS records", &["name", "kind", "state", "owner", "version", "expires", "addresses"]);
+
+pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+    let mut records =
+        Vec::from_iter(glance.host().wins().iter().flat_map(|wins| wins.core().names.iter()));
+    records.sort_by_key(|record| (record.name, &record.scope));
+    for record in records {
+        let scope = String::from_utf8_lossy(record.scope.as_bytes());
+        let name = format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." });
+        let kind =
+            format!("{}{}", if record.is_static() { "static " } else { "" }, word_of(record.kind));
+        let addresses =
+            Vec::from_iter(record.addresses().map(|address| address.to_string())).join(" ");
+        let (owner, expires) = (glance.who(record.owner.0), glance.when(record.stamp));
+        out.row(
+            RECORDS,
+            &[&name, &kind, &word_of(record.state), &owner, &record.version, &expires, &addresses],
+        );
+    }
+}
