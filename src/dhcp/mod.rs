@@ -13,6 +13,7 @@ mod client_id;
 mod destination;
 mod message;
 mod options;
+mod planted;
 mod relay;
 mod server;
 pub mod world;
@@ -28,6 +29,7 @@ pub use message::{
     CLIENT_PORT, DamagedMessage, DhcpMessage, HardwareAddress, MESSAGE_MIN, SERVER_PORT,
 };
 pub use options::{DamagedOption, Options};
+pub use planted::{DhcpClientMistake, DhcpServerMistake};
 pub use relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
 pub use server::{
     AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionPlace,

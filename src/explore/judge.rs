@@ -375,6 +375,11 @@ impl Expectation {
                 (failed.and_then(|one| one.turned), None)
             }
             (Follow::Stretches(stretches), How::Stretch(stretch)) => {
+                if let Some(look) = self.plan.condition.breach.as_ref().filter(|_| wanted)
+                    && let Some(breach) = stretches.iter().find_map(|&within| look(view, within))
+                {
+                    return breach;
+                }
                 (stretch_broken_at(stretch, wanted, stretches, view, end), None)
             }
             _ => (None, None),

@@ -191,7 +191,7 @@ impl NbtClient {
     }
 
     /// The servers the version uses at all.
-    pub(super) fn server_list(&self) -> &[Ipv4Addr] {
+    pub(crate) fn server_list(&self) -> &[Ipv4Addr] {
         &self.servers[..self.server_count().into()]
     }
 

@@ -11,6 +11,7 @@
 
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase};
+use super::planted::NbtMistake;
 use super::types::{NameState, NbtOutput};
 use crate::base::Outbox;
 use crate::wire::NetbiosName;
@@ -113,6 +114,9 @@ impl NbtClient {
         let Some(index) = self.held_for(name, from) else {
             return;
         };
+        if self.config.profile.planted.contains(&NbtMistake::NoDefence) {
+            return;
+        }
         let both_groups = claimed.flags.is_group() && self.names[index].is_group();
         if both_groups || name.as_bytes()[0] == b'*' || self.has_address(claimed.address) {
             return;

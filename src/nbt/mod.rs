@@ -21,6 +21,7 @@ mod identity;
 mod lmhosts;
 mod name_table;
 mod patience;
+mod planted;
 mod profile;
 mod proxy;
 mod query;
@@ -40,6 +41,7 @@ pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role, StartupName};
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsFlaw};
 pub use patience::NameDaemon;
+pub use planted::NbtMistake;
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::QUERIES_MAX;
 pub use types::{

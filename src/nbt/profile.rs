@@ -4,6 +4,7 @@
 //! article are named as chosen in the field's comment.
 
 use super::patience::NameDaemon;
+use super::planted::NbtMistake;
 use crate::base::SimDuration;
 
 /// How a client finds back to its configured primary server after it has moved to another one.
@@ -37,6 +38,8 @@ pub enum ReturnRule {
 pub struct NbtProfile {
     /// The version, as scenario files write it.
     pub label: &'static str,
+    /// Mistakes that a scenario has planted.
+    pub planted: Vec<NbtMistake>,
     /// Wait for an answer of a name server (NameSrvQueryTimeout).
     pub server_timeout: SimDuration,
     /// Requests sent to one server before it counts as silent (NameSrvQueryCount).
@@ -230,6 +233,7 @@ impl NbtProfile {
             broadcast_tries: 3,
             broadcasts_in_pairs: false,
             answers_twice: false,
+            planted: Vec::new(),
             master_names_by_broadcast: false,
             broadcasts_at_shutdown: true,
             broadcast_ttl: 300_000,

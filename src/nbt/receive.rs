@@ -5,6 +5,7 @@
 
 use super::client::NbtClient;
 use super::name_table::NamePhase;
+use super::planted::NbtMistake;
 use super::query::QueryPhase;
 use super::types::NbtOutput;
 use crate::base::{Outbox, SimTime};
@@ -102,7 +103,9 @@ impl NbtClient {
         if releases != (packet.flags.opcode() == Opcode::Release) {
             return false;
         }
-        let accepted = rcode == Rcode::Ok;
+        let is_deaf = self.names[index].phase == NamePhase::Claim
+            && self.config.profile.planted.contains(&NbtMistake::IgnoresRefusal);
+        let accepted = rcode == Rcode::Ok || is_deaf;
         if releases {
             self.release_answered(index, accepted, now, out);
         } else if !accepted {

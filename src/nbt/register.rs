@@ -5,6 +5,7 @@
 
 use super::client::NbtClient;
 use super::name_table::{NamePhase, TTL_FOREVER};
+use super::planted::NbtMistake;
 use super::profile::ReturnRule;
 use super::servers::ServerStanding;
 use super::types::{NameState, NbtOutput, Registrar};
@@ -164,13 +165,14 @@ impl NbtClient {
     ) {
         let count = self.server_count();
         let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
+        let turns = !self.config.profile.planted.contains(&NbtMistake::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {
             NamePhase::Probe => self.set_refresh_timer(index),
             NamePhase::Release => self.release_answered(index, false, now, out),
             NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
-            _ if held.turns + 1 < count => {
+            _ if held.turns + 1 < count && turns => {
                 held.turns += 1;
                 let mut next = (held.server + 1) % count;
                 if swaps {

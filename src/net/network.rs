@@ -819,6 +819,15 @@ impl Network {
         sum
     }
 
+    /// A number that grows whenever a packet is lost on its way or touched by a fault. One for which nobody
+    /// is there does not count.
+    pub fn mishaps(&self) -> u64 {
+        let totals = self.totals();
+        let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
+        let unwanted: u64 = unwanted.into_iter().map(|cause| totals.dropped(cause)).sum();
+        totals.dropped_total() - unwanted + self.rules.acted()
+    }
+
     /// A subnet's name and addresses.
     pub fn subnet(&self, subnet: SubnetId) -> (&str, Prefix) {
         let subnet = &self.subnets[subnet.0 as usize];

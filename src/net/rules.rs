@@ -219,6 +219,11 @@ impl Rules {
         !self.alive.is_empty()
     }
 
+    /// How often all of them have acted.
+    pub(super) fn acted(&self) -> u64 {
+        self.entries.iter().map(|entry| entry.counters.acted).sum()
+    }
+
     #[cold]
     fn refresh(&mut self, now: SimTime) {
         self.alive.clear();

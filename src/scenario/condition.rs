@@ -8,8 +8,8 @@ use super::step::Step;
 use super::types::HostRef;
 use super::witness::{Ended, Witness};
 use crate::base::{Odds, SimDuration, SimTime};
-use crate::measure::Watcher;
 use crate::measure::lookups::LookupResult;
+use crate::measure::{Breach, Watcher};
 use crate::sim::{What, World};
 use std::any::Any;
 
@@ -27,6 +27,8 @@ pub struct Condition {
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
     /// What stands in its way when the run is over, beyond what was found when it was broken.
     pub in_the_end: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
+    /// Of one that is about named rules: the first breach in a stretch of time.
+    pub breach: Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Breach> + Send + Sync>>,
 }
 
 /// How a condition is judged.
@@ -139,7 +141,15 @@ impl Condition {
     /// One that is judged so.
     pub fn new(says: String, about: Vec<HostRef>, how: How) -> Condition {
         let facts = Facts::default();
-        Condition { says, how, about, facts, echoes: Box::new(|_| false), in_the_end: None }
+        Condition {
+            says,
+            how,
+            about,
+            facts,
+            echoes: Box::new(|_| false),
+            in_the_end: None,
+            breach: None,
+        }
     }
 
     /// One that is true or false at every moment.

@@ -9,6 +9,7 @@ use super::grammar::{Key, OtherWords};
 use super::installed::Installed;
 use super::lower::Build;
 use super::plan::Plan;
+use super::rule::RuleBook;
 use super::setup::Setup;
 use super::step::Step;
 use super::witness::{Narrator, Witness};
@@ -95,6 +96,8 @@ pub struct Watching {
     pub events: fn() -> Vec<LogEntry>,
     /// What its witness judges every run by.
     pub rules: Option<Ruling>,
+    /// What it judges a run by if the scenario asks for it.
+    pub rule_books: &'static [RuleBook],
     /// Who puts its news into words, while somebody traces.
     pub narrator: fn(&Arc<Plan>) -> Option<Box<dyn Narrator>>,
     /// One of its packets in words; `None` for that of another protocol.
@@ -124,6 +127,7 @@ impl Watching {
         charts: &[],
         events: Vec::new,
         rules: None,
+        rule_books: &[],
         narrator: |_| None,
         packet: |_, _, _| None,
         state: |_, _| (),

@@ -72,6 +72,12 @@ pub trait News: Any + Debug {
     }
 }
 
+/// A host has lost all that was on its disk, whether it was up or not.
+#[derive(Debug)]
+pub struct DiskWiped;
+
+impl News for DiskWiped {}
+
 impl<'a> What<'a> {
     /// This is told.
     pub fn told<T: News>(news: &'a T) -> What<'a> {

@@ -6,7 +6,7 @@
 //! | shutdown | services in the reverse order, each when the one before has stopped, programs |
 //! | death | disk, services, shared bus and programs at once |
 
-use super::happening::What;
+use super::happening::{DiskWiped, What};
 use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::shared::SharedBus;
@@ -127,6 +127,9 @@ impl World {
     pub fn kill(&mut self, id: HostId, how: Death, sched: &mut Kernel) {
         if self.hosts[id.0 as usize].life != Life::Off || how == Death::Wipe {
             self.gone(id.0 as usize, how, sched);
+        }
+        if how == Death::Wipe {
+            self.happenings.tell(sched.now(), id, DiskWiped);
         }
     }
 

@@ -26,7 +26,7 @@ mod waiting;
 mod world;
 
 pub use desk::{Adapter, Desk};
-pub use happening::{Happening, Happenings, LogEntry, News, What};
+pub use happening::{DiskWiped, Happening, Happenings, LogEntry, News, What};
 pub use hardware::{Hardware, HardwareSpec};
 pub use host::{Death, Host, HostId, Life, PARKED_MAX};
 pub use ports::{Addressees, Ear, ReadTopic, Topic};

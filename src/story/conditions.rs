@@ -8,7 +8,7 @@ use crate::scenario::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
 use crate::scenario::parameters::Worded;
 use crate::scenario::{
     Build, Choose, Condition, Edits, Figure, HostTarget, How, JUDGED_NODES, View, Word, amounts,
-    data_of, odd_one, table_word, value_name,
+    data_of, odd_one, table_word, value_name, word,
 };
 use crate::sim::{Host, ProgramState, What};
 
@@ -39,6 +39,15 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id, &here));
             Some(Condition::new(says, hosts.clone(), How::Event(hosts, id)))
         },
+    ),
+    word(
+        key(
+            "rules_hold",
+            Either(&[Switch, List(&Text)]),
+            "No rule is broken: of all, or of these.",
+        ),
+        "Servers and clients keep their word whatever breaks around them; docs/rules.md has the rules.",
+        super::rules::rules_hold,
     ),
 ];
 

@@ -2,10 +2,12 @@
 
 mod conditions;
 mod registry;
+mod rules;
 mod steps;
 mod workloads;
 
 use crate::protocols::Protocol;
+use crate::scenario::Watching;
 
 /// What happens to machines and between them.
 pub static COMMON: Protocol = Protocol {
@@ -13,6 +15,7 @@ pub static COMMON: Protocol = Protocol {
     steps: steps::STEPS,
     workloads: workloads::WORKLOADS,
     conditions: conditions::CONDITIONS,
+    watching: Watching { witness: rules::witness, ..Watching::NOTHING },
     ..Protocol::NOTHING
 };
 

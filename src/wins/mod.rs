@@ -25,6 +25,7 @@ mod members;
 mod names;
 mod operator;
 mod partners;
+mod planted;
 mod profile;
 mod query;
 mod record;
@@ -55,6 +56,7 @@ pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::NameTable;
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
+pub use planted::WinsMistake;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, MulticastSettings, ProfileError, UPDATE_COUNT,
     WinsProfile, WinsVersion,

@@ -4,6 +4,7 @@
 //! sources disagree the field says which value was taken.
 
 use super::events::WinsEvent;
+use super::planted::WinsMistake;
 use crate::base::{SimDuration, profile};
 use std::net::Ipv4Addr;
 use thiserror::Error;
@@ -312,6 +313,8 @@ profile! {
     use_found_partners: bool = false;
     /// `InitTimePause`: nothing is answered before the first pull (Q193887).
     pause_until_replicated: bool = false;
+    /// Mistakes that a scenario has planted.
+    planted: Vec<WinsMistake> = Vec::new();
     /// `BackupDirPath` with what belongs to it; `None`: no path is set.
     backup: Option<BackupSettings> = None;
     /// `LoggingOn`: without it no backup can be made (Q155040).

@@ -8,6 +8,7 @@ use super::burst::early_ttl;
 use super::core::{ChallengeOutcome, Core};
 use super::io::{About, Observation, RequestKind, WinsEvent, WinsOutput};
 use super::members::Members;
+use super::planted::WinsMistake;
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use crate::base::{Now, Outbox, WallTime};
@@ -77,6 +78,9 @@ pub(super) fn decide(
         },
         NameKind::Unique | NameKind::Multihomed => match kind.is_held() {
             true if same.is_some() => renew,
+            _ if core.profile.planted.contains(&WinsMistake::NoChallenge) => {
+                RegistrationDecision::Insert
+            }
             _ => RegistrationDecision::Challenge,
         },
     }

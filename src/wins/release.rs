@@ -5,6 +5,7 @@
 
 use super::core::Core;
 use super::io::{About, WinsEvent, WinsOutput};
+use super::planted::WinsMistake;
 use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::drop_lapsed;
 use super::reply::NameRequest;
@@ -63,9 +64,11 @@ impl Core {
         }
         drop_lapsed(&mut stored, own, now.wall);
         let from = *request.from.ip();
+        let trusts_anybody = self.profile.planted.contains(&WinsMistake::ReleaseByStranger);
         let whole = match decide(&stored, request.nb_flags.is_group(), from) {
             ReleaseDecision::Nothing => return self.answer(&request, Rcode::Ok, out),
             ReleaseDecision::Refuse => return self.answer(&request, Rcode::Active, out),
+            ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch) if trusts_anybody => true,
             ReleaseDecision::Ignore(event) => {
                 self.log_about(event, About::name(request.name, from), out);
                 return self.answer(&request, Rcode::Ok, out);

@@ -2,6 +2,7 @@
 
 use super::core::Core;
 use super::io::{Observation, RequestKind, WinsOutput};
+use super::planted::WinsMistake;
 use super::profile::{CommitMode, WinsProfile};
 use super::record::NameKind;
 use crate::base::Outbox;
@@ -122,7 +123,9 @@ impl Core {
             _ => compose::registration_response(*id, code, name, scope, ttl, request.entry(), buf),
         });
         let positive = code == Rcode::Ok;
-        let after_commit = positive && self.profile.commit == CommitMode::Strict;
+        let after_commit = positive
+            && self.profile.commit == CommitMode::Strict
+            && !self.profile.planted.contains(&WinsMistake::AnswersBeforeCommit);
         out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
         let group = request.nb_flags.is_group();
         self.counters.answered(request.what, group, positive);

@@ -11,6 +11,7 @@ use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
 use super::names::NameTable;
 use super::partners::{Partner, list_prevents_start};
+use super::planted::WinsMistake;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_a_host};
 use super::replication::Replication;
@@ -95,7 +96,9 @@ impl WinsServer {
         self.core.names.set_maxima(own, &loaded.maxima);
         let own = self.core.names.maximum(self.core.own);
         let start = VersionId(self.core.profile.version_start);
-        self.core.start_versions_after(loaded.reserve.max(own).max(start));
+        let forgets = self.core.profile.planted.contains(&WinsMistake::ForgetsVersionCounter);
+        let reserve = if forgets { VersionId::ZERO } else { loaded.reserve };
+        self.core.start_versions_after(reserve.max(own).max(start));
     }
 
     /// The shared state, for those who watch.

@@ -41,6 +41,7 @@ mod kb;
 mod lab;
 mod loopback;
 mod loopback_support;
+mod named_rules;
 mod net_faults;
 mod net_support;
 mod net_topology;

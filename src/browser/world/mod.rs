@@ -58,6 +58,7 @@ pub static BROWSERS: Protocol = Protocol {
         ],
         charts: &watch::CHARTS,
         events: telling::events,
+        rule_books: &[],
         rules: Some(Ruling {
             title: rules::TITLE,
             apply_to: |plan| plan.browsers().next().is_some(),

@@ -49,6 +49,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[("owners-", "Which node owns the groups of ", "number of the node, 0 for none")],
         events: news::events,
+        rule_books: &[],
         rules: Some(Ruling {
             title: "clusters keep their rules",
             apply_to: |plan| !plan.clusters().is_empty(),

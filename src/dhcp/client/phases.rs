@@ -19,6 +19,7 @@ use super::lease::{Lease, LeaseOptions};
 use super::{DhcpClient, after};
 use crate::base::{Now, Outbox, SimDuration, SimTime};
 use crate::dhcp::message::{DhcpMessage, HardwareAddress};
+use crate::dhcp::planted::DhcpClientMistake;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -300,7 +301,11 @@ impl DhcpClient {
     fn age(&mut self, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         let left = |seconds| lease.left(seconds, now);
-        if left(lease.lasts).is_zero() {
+        let clings = self.profile.planted.contains(&DhcpClientMistake::KeepsExpiredAddress);
+        if left(lease.lasts).is_zero() && clings {
+            self.ask(LeasePhase::Rebinding, now, out);
+            self.deadline = after(now, self.profile.pause);
+        } else if left(lease.lasts).is_zero() {
             self.lose(Lost::Expired, out);
             if self.profile.pause_after_end.is_zero() {
                 self.discover(now, out);

@@ -4,12 +4,15 @@
 //! the field says that its value was chosen.
 
 use crate::base::SimDuration;
+use crate::dhcp::planted::DhcpClientMistake;
 
 /// The behaviour of one version of the Windows DHCP client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClientProfile {
     /// The version, as scenario files write it.
     pub label: &'static str,
+    /// Mistakes that a scenario has planted.
+    pub planted: Vec<DhcpClientMistake>,
     /// Wait after each DHCPDISCOVER or DHCPREQUEST before it is repeated; with the last wait the round has
     /// failed.
     pub waits: &'static [SimDuration],
@@ -144,6 +147,7 @@ impl ClientProfile {
             broadcast: false,
             vendor_class: "",
             wants: &[1, 15, 3, 44, 46, 47, 6],
+            planted: Vec::new(),
         }
     }
 

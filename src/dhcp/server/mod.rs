@@ -129,6 +129,11 @@ impl DhcpServer {
         self.pools.iter().flat_map(Pool::leases)
     }
 
+    /// The lease of an address, expired or not.
+    pub fn lease_at(&self, address: Ipv4Addr) -> Option<&StoredLease> {
+        self.pools[self.scope_of(address)?].lease(address)
+    }
+
     /// Leases of subnets without a scope are forgotten.
     fn fill_pools(&mut self, leases: impl IntoIterator<Item = (Ipv4Addr, StoredLease)>) {
         self.pools = self.config.scopes.iter().map(Pool::new).collect();

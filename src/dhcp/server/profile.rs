@@ -4,12 +4,15 @@
 //! the field says that its value was chosen.
 
 use crate::base::SimDuration;
+use crate::dhcp::planted::DhcpServerMistake;
 
 /// The behaviour of one version of the Windows DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpProfile {
     /// The version, as scenario files write it.
     pub label: &'static str,
+    /// Mistakes that a scenario has planted.
+    pub planted: Vec<DhcpServerMistake>,
     /// The lease that the dialogs propose: 3 days in NT 4.0, 8 in Windows 2000 (Q236339, Q158016).
     pub lease: SimDuration,
     /// How long an offer that nobody has taken keeps its address. 15 minutes in 3.5 and 3.51 (Q138222,
@@ -88,6 +91,7 @@ impl DhcpProfile {
     pub fn w2k() -> DhcpProfile {
         DhcpProfile {
             label: "w2k",
+            planted: Vec::new(),
             lease: SimDuration::from_days(8),
             offer_hold: SimDuration::from_mins(2),
             keeps_unchosen: false,

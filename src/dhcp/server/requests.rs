@@ -6,6 +6,7 @@ use super::lease_file::StoredLease;
 use super::pool::Availability;
 use super::{DhcpServer, HELD_MAX, HeldReply, InHand, PROBING_MAX, Probing};
 use crate::base::{Now, SimDuration, WallTime};
+use crate::dhcp::planted::DhcpServerMistake;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 
@@ -101,7 +102,9 @@ impl DhcpServer {
 
     fn mark_bad(&mut self, address: Ipv4Addr, declined: bool, now: Now, out: &mut ServerOut) {
         let Some(scope) = self.scope_of(address) else { return };
-        let lease = StoredLease { holder: None, until: self.end(now, self.config.profile.bad_for) };
+        let forgets = self.makes(DhcpServerMistake::ForgetsDecline);
+        let bad_for = if forgets { SimDuration::ZERO } else { self.config.profile.bad_for };
+        let lease = StoredLease { holder: None, until: self.end(now, bad_for) };
         self.pools[scope].store(address, lease.clone(), SimDuration::ZERO);
         self.write(address, Some(&lease), out);
         out.push(ServerOutput::Observe(ServerEvent::InUse { address, declined }));
@@ -139,6 +142,9 @@ impl DhcpServer {
         let asked = InHand { scope, ..asked };
         match self.standing(scope, address, &asked) {
             Availability::Own => self.lease(asked, address, now, out),
+            Availability::Taken if self.makes(DhcpServerMistake::AcksTakenAddress) => {
+                self.lease(asked, address, now, out);
+            }
             Availability::Taken => {
                 // A reservation came between: the client has to move, and its address is free.
                 self.give_up(asked, address, out);
@@ -215,10 +221,20 @@ impl DhcpServer {
         // Who takes an offer has nothing, whatever is still written of it here (RFC 2131 4.3.2).
         let renewed = pool.lease(address).is_some() && asked.request.server().is_none();
         pool.store(address, lease.clone(), self.config.profile.grace);
-        let ticket = self.write(address, Some(&lease), out);
+        let writes = renewed || !self.makes(DhcpServerMistake::LeaseNotWritten);
+        let ticket = writes.then(|| self.write(address, Some(&lease), out));
         let event = ServerEvent::Leased { address, client: asked.request.hardware, renewed };
         let reply = self.ack(asked, address);
-        self.held.push_back(HeldReply { ticket, interface: asked.interface, reply, event });
+        if let Some(ticket) = ticket.filter(|_| !self.makes(DhcpServerMistake::AcksBeforeWrite)) {
+            self.held.push_back(HeldReply { ticket, interface: asked.interface, reply, event });
+        } else {
+            self.send(asked.interface, &reply, out);
+            out.push(ServerOutput::Observe(event));
+        }
+    }
+
+    fn makes(&self, mistake: DhcpServerMistake) -> bool {
+        self.config.profile.planted.contains(&mistake)
     }
 
     /// RFC 2131 4.3.3. RFC 1541 had the address in `ciaddr`.

@@ -3,8 +3,8 @@
 use super::{adapter_of, events, open_ports, topic_of};
 use crate::base::{Machine, Outbox, RestingStream, SimTime, SpareOutbox};
 use crate::dhcp::{
-    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, Lease, Lost, Obtained,
-    SERVER_PORT, SharedOptions,
+    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientMistake, Lease,
+    Lost, Obtained, SERVER_PORT, SharedOptions,
 };
 use crate::net::{PacketHeader, SubnetId};
 use crate::scenario::{HostProfile, HostRef, Installed, WorldPlan};
@@ -33,12 +33,15 @@ pub(super) enum ClientNews {
 
 /// A host whose adapter says "obtain an IP address automatically", and whether it gives that back when it is
 /// shut down.
-pub(super) fn automatic(releases_at_shutdown: bool) -> Installed {
+pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMistake>) -> Installed {
     let says = "gets its address and WINS servers by DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
-        let profile = shared_profile(ClientProfile { releases_at_shutdown, ..version }, world);
+        let profile = shared_profile(
+            ClientProfile { releases_at_shutdown, planted: planted.clone(), ..version },
+            world,
+        );
         let name = &plan.hosts[host.index()].name;
         let chance = RestingStream::new(&format!("host/{name}/dhcp"));
         let computer = plan.hosts[host.index()].computer.as_bytes();

@@ -7,6 +7,7 @@ mod events;
 mod narrator;
 mod packets;
 mod relay;
+mod rules;
 mod server;
 mod state;
 mod watch;
@@ -35,6 +36,7 @@ pub static DHCP: Protocol = Protocol {
         narrator: narrator::narrator,
         packet: packets::packet,
         state: state::state,
+        rule_books: rules::BOOKS,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

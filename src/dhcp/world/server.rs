@@ -15,8 +15,8 @@ use crate::sim::cpu::CpuWork;
 use crate::sim::disk::Drive;
 use crate::sim::kernel::Kernel;
 use crate::sim::{
-    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Host, HostNotice, Service, ServicePlace, What,
-    World,
+    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Host, HostNotice, News, Service, ServicePlace,
+    What, World,
 };
 use redb::StorageBackend;
 use std::collections::VecDeque;
@@ -69,10 +69,16 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
 #[derive(Debug)]
 pub(super) struct DoesNotStart;
 
+/// A server has read its lease file, and runs.
+#[derive(Debug)]
+pub(super) struct LeasesRead;
+
+impl News for LeasesRead {}
+
 #[derive(Debug)]
 pub(super) struct ServerService {
-    config: DhcpConfig,
-    is_clustered: bool,
+    pub(super) config: DhcpConfig,
+    pub(super) is_clustered: bool,
     place: Option<ServicePlace>,
     server: Option<DhcpServer>,
     /// Writes under way: when the disk is done with each, and its ticket.
@@ -140,6 +146,7 @@ impl ServerService {
         self.server = server.ok();
         (self.broken, self.writes) = (false, VecDeque::new());
         self.listen(Ear::Alone, desk);
+        desk.tell_news(LeasesRead);
     }
 
     /// The adapters at which it is reached: its cluster's address, or all of its host.

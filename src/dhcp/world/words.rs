@@ -5,18 +5,30 @@ use super::client::automatic;
 use super::relay::relay;
 use super::server::{ServerService, change, serves};
 use crate::dhcp::{
-    AddressRange, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation, ScopeConfig,
-    ScopeSubnet,
+    AddressRange, DhcpClientMistake, DhcpConfig, DhcpProfile, DhcpServerMistake, OptionCode,
+    Options, Reservation, ScopeConfig, ScopeSubnet,
 };
 use crate::scenario::diagnose::Mistake;
 use crate::scenario::document::{Entry, Item, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
-use crate::scenario::parameters::Worded;
+use crate::scenario::parameters::{Worded, words};
 use crate::scenario::{Build, HostProfile, Installed, Step, Word, values, word};
 use crate::sim::Desk;
 use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
+
+words! { DhcpServerMistake {
+    "lease-not-written" => LeaseNotWritten,
+    "acks-before-write" => AcksBeforeWrite,
+    "acks-taken-address" => AcksTakenAddress,
+    "forgets-decline" => ForgetsDecline,
+} }
+words! { DhcpClientMistake {
+    "keeps-expired-address" => KeepsExpiredAddress,
+} }
+
+const PLANTED: &str = "Mistakes no version made, for `rules_hold` to find.";
 
 /// Keys of hosts.
 pub(super) static HOSTS: &[Word<Installed>] = &[
@@ -30,7 +42,9 @@ pub(super) static HOSTS: &[Word<Installed>] = &[
         |_, entry| {
             let table = entry.node.table();
             let releases = table.and_then(|table| table.switch("release_at_shutdown"));
-            let mut installed = is_on(&entry.node).then(|| automatic(releases.unwrap_or(false)))?;
+            let planted = table.and_then(|table| table.value("planted")).unwrap_or_default();
+            let mut installed =
+                is_on(&entry.node).then(|| automatic(releases.unwrap_or(false), planted))?;
             installed.facts.add(Asks(entry.key_span));
             Some(installed)
         },
@@ -128,11 +142,14 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
 
 static CLIENT: Spec = spec(
     "a DHCP client",
-    &[key(
-        "release_at_shutdown",
-        Switch,
-        "Whether it gives its address back when it is shut down (Q271455). Default false.",
-    )],
+    &[
+        key(
+            "release_at_shutdown",
+            Switch,
+            "Whether it gives its address back when it is shut down (Q271455). Default false.",
+        ),
+        key("planted", List(&DhcpClientMistake::KIND), PLANTED),
+    ],
 );
 
 const OPTIONS: &[Key] = &[
@@ -172,6 +189,7 @@ static SERVER: Spec = Spec {
                 Switch,
                 "Whether it runs as a resource of its cluster. Default false.",
             ),
+            key("planted", List(&DhcpServerMistake::KIND), PLANTED),
         ],
     )
 };
@@ -206,6 +224,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         }
     };
     profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
+    profile.planted = table.value("planted").unwrap_or_default();
     profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
     let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
     change(&mut config, &options(build, table));

@@ -14,6 +14,7 @@ pub mod plan;
 pub mod promised;
 mod reading;
 mod remarks;
+mod rules;
 mod state;
 mod steps;
 mod targets;
@@ -48,6 +49,7 @@ pub static NBT: Protocol = Protocol {
         narrator: narrator::narrator,
         packet: packets::packet,
         state: state::state,
+        rule_books: rules::BOOKS,
     },
     ..Protocol::NOTHING
 };

@@ -1,12 +1,17 @@
 //! What a scenario file can say of a NetBT client.
 
-use crate::nbt::{NamedService, NbtProfile, Role};
+use crate::nbt::{NamedService, NbtMistake, NbtProfile, Role};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::{Parameters, Worded, parameters, words};
 use crate::wire::ScopeId;
 use crate::wire::name_service::NodeType;
 
+words! { NbtMistake {
+    "no-defence" => NoDefence,
+    "no-secondary" => NoSecondary,
+    "ignores-refusal" => IgnoresRefusal,
+} }
 words! { NodeType { "H" => H, "B" => B, "P" => P, "M" => M } }
 words! { Role {
     "workstation" => Workstation,
@@ -76,6 +81,7 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         skips_multihomed_refresh: Switch, "Names with several addresses are not refreshed (Q150144).";
         releases_first_adapter: Switch, "Shutting down releases the first address only (Q184832).";
         reregisters_first_adapter: Switch, "nbtstat -RR registers the first address only (Q304559).";
+        planted, "Mistakes no version made, for `rules_hold` to find.";
     }
     without {
         label: "the host's `profile`";

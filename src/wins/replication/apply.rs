@@ -11,6 +11,7 @@ use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChall
 use crate::wins::io::{About, Observation, WinsEvent};
 use crate::wins::members::{MEMBERS_MAX, Members};
 use crate::wins::partners::{ReplicationScope, owner_wanted};
+use crate::wins::planted::WinsMistake;
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};
@@ -173,6 +174,11 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
         ReplicaDecision::KeepNewVersion | ReplicaDecision::KeepNewVersionPush => {
             let push = decision == ReplicaDecision::KeepNewVersionPush;
             keep_with_new_version(stored, &incoming, push, ctx)
+        }
+        ReplicaDecision::Challenge
+            if ctx.core.profile.planted.contains(&WinsMistake::ReplicaOverwritesOwner) =>
+        {
+            store(Some(&stored), incoming, ctx)
         }
         ReplicaDecision::Challenge => {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);

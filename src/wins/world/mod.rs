@@ -12,6 +12,7 @@ mod probes;
 mod reading;
 mod registry;
 mod remarks;
+mod rules;
 mod state;
 mod steps;
 mod witness;
@@ -42,6 +43,7 @@ pub(crate) static WINS: Protocol = Protocol {
         narrator: narrator::narrator,
         packet: packets::packet,
         state: state::state,
+        rule_books: rules::BOOKS,
     },
     ..Protocol::NOTHING
 };

@@ -6,7 +6,9 @@ use crate::scenario::grammar::Kind::*;
 
 use crate::scenario::grammar::{Kind, Spec, key, must, spec};
 use crate::scenario::parameters::{Parameters, Setting, Worded, Written, parameters, words};
-use crate::wins::{CommitMode, GroupMask, NameKind, RecordState, StaticType, WinsProfile};
+use crate::wins::{
+    CommitMode, GroupMask, NameKind, RecordState, StaticType, WinsMistake, WinsProfile,
+};
 
 words! { CommitMode { "lazy" => Lazy, "strict" => Strict } }
 words! { RecordState { "active" => Active, "released" => Released, "tombstone" => Tombstone } }
@@ -22,6 +24,13 @@ words! { StaticType {
     "domain-name" => DomainName,
     "internet-group" => InternetGroup,
     "multihomed" => Multihomed,
+} }
+words! { WinsMistake {
+    "forgets-version-counter" => ForgetsVersionCounter,
+    "answers-before-commit" => AnswersBeforeCommit,
+    "no-challenge" => NoChallenge,
+    "replica-overwrites-owner" => ReplicaOverwritesOwner,
+    "release-by-stranger" => ReleaseByStranger,
 } }
 
 /// With one that is no mask, none of them counts.
@@ -110,6 +119,7 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         verify_with_partners: Switch, "UseRplPnrs.";
         logging: Switch, "LoggingOn. Default true.";
         pause_until_replicated: Switch, "InitTimePause (Q193887).";
+        planted, "Mistakes no version made, for `rules_hold` to find.";
     }
     within {
         backup_every = |p| &mut p.backup.get_or_insert_default().every, Interval, "Backups; none unless set (Q160471).";

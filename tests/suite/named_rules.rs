@@ -1,0 +1,93 @@
+//! `rules_hold`: which rules it judges and when, and what they excuse. That each catches its mistake is shown
+//! in `planted.rs`.
+
+use crate::lab::run;
+use winstorm::scenario::load;
+
+const ALL: &str = "rules_hold = true";
+
+fn office(story: &str, expected: &str) -> String {
+    format!(
+        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{story}\n\
+         [[expect]]\nalways = 'rules'\n{expected}\n"
+    )
+}
+
+/// The rule that is broken first, and how.
+fn broken(story: &str, expected: &str) -> Option<String> {
+    let breach = run(&office(story, expected)).first_failure()?.breach.clone()?;
+    Some(format!("{}: {}", breach.rule.unwrap_or_default(), breach.what))
+}
+
+/// Two B-nodes want one name, and the first keeps quiet.
+const QUIET: &str = "
+host.first = { on = 'lan', nbt = { planted = ['no-defence'] } }
+host.second = { on = 'lan', nbt = {} }
+step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
+";
+
+#[test]
+fn only_the_rules_that_are_asked_for_count_and_only_in_their_time() {
+    let said = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
+    assert_eq!(broken(QUIET, ALL).as_deref(), Some(said));
+    assert_eq!(broken(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(), Some(said));
+    assert_eq!(broken(QUIET, "rules_hold = ['granted-only']"), None);
+    assert_eq!(broken(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
+}
+
+#[test]
+fn judging_changes_no_run() {
+    let [with, without] = [ALL, "registered = {}"].map(|expected| run(&office(QUIET, expected)));
+    assert_eq!(with.digest, without.digest);
+}
+
+#[test]
+fn who_cannot_hear_a_claim_need_not_object() {
+    for fault in [
+        "pause = 'first'",
+        "partition = ['first', 'second']",
+        "loss = { on = 'lan', odds = '99%' }",
+    ] {
+        let story = format!("{QUIET}fault = [{{ at = '00:09', lasts = '2min', {fault} }}]");
+        assert_eq!(broken(&story, ALL), None, "{fault}");
+    }
+}
+
+#[test]
+fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
+    let story = "
+        host.desk = { on = 'lan', boot = '00:01', dhcp = true }
+        fault = [
+            { at = '00:10', lasts = '5min', power_cut = 'server' },
+            { at = '00:11', lasts = '1min', wipe = 'server' },
+        ]
+        [host.server]
+        on = 'lan'
+        wins = { commit = 'strict' }
+        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }] }";
+    assert_eq!(broken(story, ALL), None);
+}
+
+#[test]
+fn rules_that_are_unknown_or_about_nothing_here_are_refused() {
+    for (rules, said) in [
+        ("['lease-keeps']", "unknown rule `lease-keeps`"),
+        ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
+        ("[]", "no rule to hold"),
+    ] {
+        let text = office(QUIET, &format!("rules_hold = {rules}"));
+        let mistakes = load("office.toml", &text, &[], &|_| Err(String::new()))
+            .expect_err("a mistake")
+            .to_string();
+        assert!(mistakes.contains(said), "{mistakes}");
+    }
+}
+
+#[test]
+fn every_rule_is_documented() {
+    let page = include_str!("../../docs/rules.md");
+    let books = winstorm::protocols::protocols().flat_map(|protocol| protocol.watching.rule_books);
+    for rule in books.flat_map(|book| book.rules) {
+        assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.says)), "{rule:?}");
+    }
+}
