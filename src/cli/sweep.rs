@@ -265,7 +265,7 @@ fn tell_of_twins(sweep: &Sweep) {
     let mut known = BTreeMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
         let runs = sweep.rows_of(place).iter();
-        let histories: Vec<(u64, u64)> = runs.map(|run| (run.seed, run.digest)).collect();
+        let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
         let name = combination.label(&sweep.axes);
         if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
             eprintln!("note: `{name}` made no difference to `{twin}`: all runs went the same way");
