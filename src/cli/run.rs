@@ -7,10 +7,10 @@ use super::files::apart_from;
 use super::signals::Signals;
 use super::trace::TraceFiles;
 use crate::base::SimTime;
-use crate::explore::{Inquest, RunOptions, exports, first_difference, run};
+use crate::explore::{ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run};
 use crate::measure::RunResult;
 use crate::report::{self, Extras, Folder};
-use crate::scenario::{HostRef, Plan};
+use crate::scenario::{HostRef, Plan, parse_moment};
 use crate::sim::World;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -32,6 +32,9 @@ pub(super) struct RunArguments {
     /// Write every event in words to events.jsonl in the output folder, and to trace.perfetto.json.
     #[arg(long, requires = "out")]
     trace: bool,
+    /// Give the page all messages of this stretch too, however many: `09:00..09:30`.
+    #[arg(long, value_name = "FROM..UNTIL", requires = "out")]
+    messages: Option<String>,
     /// Write every packet to packets.pcapng in the output folder, for Wireshark.
     #[arg(long, requires = "out")]
     pcap: bool,
@@ -56,6 +59,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let plan = arguments.chosen.load()?;
     let until =
         arguments.until.as_deref().map(|text| moment("--until", text, &plan)).transpose()?;
+    let messages = arguments.messages.as_deref().map(|text| stretch(text, &plan)).transpose()?;
     let asked = asked_hosts(&arguments.registry, &plan)?;
     arguments.out.as_deref().map_or(Ok(()), |out| apart_from(out, &plan.files))?;
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
@@ -78,17 +82,21 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         bar.set_position(at.0 / 1_000_000_000);
         signals.received().is_none()
     };
+    let mut excerpts = folder.is_some().then(|| ExcerptTaker::new(&plan, messages));
+    let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
+        lanes: folder.is_some(),
         seed: arguments.chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
-        tracers: trace.iter_mut().map(|trace| trace as _).collect(),
+        tracers: tracers.chain(excerpts.iter_mut().map(|it| it as _)).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
     let mut result = run(&name, &plan, options).map_err(|e| fault(&e))?;
     result.overrides = arguments.chosen.overrides();
+    result.excerpts = excerpts.map(ExcerptTaker::finish).unwrap_or_default();
     bar.finish_and_clear();
     let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
     pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
@@ -101,7 +109,10 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     result.why = case.and_then(|case| case.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().collect::<Result<_, _>>()?;
-        folder.replace(&[report::render_all(&result, wall_s), exported].concat(), pending)
+        folder.replace(
+            &[report::render_all(&result, Some(&plan), wall_s), exported].concat(),
+            pending,
+        )
     });
     // What the run came to is said even if it cannot be kept.
     let files = written.as_ref().cloned().unwrap_or_default();
@@ -118,6 +129,18 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         twice(arguments, &name, &plan, until, &result)?;
     }
     Ok(result.verdict().into())
+}
+
+fn stretch(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
+    let (from, until) =
+        text.split_once("..").ok_or_else(|| mistake!("--messages {text}: write 09:00..09:30"))?;
+    let from = parse_moment(from).map_err(|why| mistake!("--messages {from}: {why}"))?;
+    let until = moment("--messages", until, plan)?;
+    if from <= until {
+        Ok((from, until))
+    } else {
+        Err(mistake!("--messages {text}: it runs backwards"))
+    }
 }
 
 /// The hosts whose registries are asked for.

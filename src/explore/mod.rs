@@ -11,6 +11,7 @@ mod faults;
 mod fingerprint;
 mod inquest;
 mod judge;
+mod lanes;
 mod measuring;
 mod narration;
 #[cfg(test)]
@@ -31,7 +32,7 @@ pub use build::BuildError;
 pub use each_entry::{Missed, WithoutEach, without_each_entry};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use inquest::{Inquest, InquestError};
+pub use inquest::{ExcerptTaker, Inquest, InquestError};
 pub use narration::packet_in_words;
 pub use pool::threads;
 pub use run::{RunOptions, first_difference, run};

@@ -3,6 +3,7 @@
 use super::build::{BuildError, Built, build};
 use super::director::Director;
 use super::faults::occurrences;
+use super::lanes::LaneRecorder;
 use super::narration::narrators;
 use super::tracer::{TraceLine, Tracer};
 use super::watch::Watch;
@@ -29,6 +30,8 @@ pub struct RunOptions<'a> {
     pub skipped: Vec<usize>,
     /// From where on chance is not that of the seed.
     pub fork: Fork,
+    /// Whether [`RunResult::lanes`] are wanted.
+    pub lanes: bool,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Are shown dispatched events in words.
@@ -67,6 +70,7 @@ impl kernel::Actors for Running {
                 self.watch.judge.step((event.payload & kind::INDEX) as usize, &self.world);
             }
             self.director.on_event(event, &mut self.world, kernel, &mut self.watch.timeline);
+            self.watch.lanes.look(now, event.target, &self.world);
         }
         let happened = !self.world.happenings.is_empty();
         if happened || worked.is_some() {
@@ -148,6 +152,9 @@ fn run_observed<O: Observer>(
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
     let mut watch = Watch::new(plan.clone(), &occurrences);
+    if options.lanes {
+        watch.lanes = LaneRecorder::new(plan, &occurrences);
+    }
     watch.timeline.operator = places.operator;
     let mut director = Director::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
@@ -233,6 +240,8 @@ fn run_observed<O: Observer>(
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
         why: None,
+        lanes: watch.lanes.finish(),
+        excerpts: Vec::new(),
         swarm: director.budgets.result(plan),
     };
     Ok((result, observer))

@@ -3,6 +3,7 @@
 
 use super::director::Director;
 use super::judge::Judge;
+use super::lanes::LaneRecorder;
 use super::measuring::Measuring;
 use super::narration::lookup_in_words;
 use super::probes::Probes;
@@ -26,6 +27,8 @@ pub(super) struct Watch {
     pub(super) measuring: Measuring,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
+    /// Empty, unless somebody draws.
+    pub(super) lanes: LaneRecorder,
     pub(super) judge: Judge,
 }
 
@@ -39,6 +42,7 @@ impl Watch {
         Watch {
             witnesses: witnesses(&plan),
             narrators: Vec::new(),
+            lanes: LaneRecorder::default(),
             measuring: Measuring::new(plan.clone(), occurrences),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
@@ -71,6 +75,7 @@ impl Watch {
                 self.timeline.trace(at, ActorId(host.0), || saying);
             }
             self.measuring.happened(&happening, |text| self.timeline.note(at, host, text));
+            self.lanes.happened(&happening, &self.plan, world);
             self.timeline.happened(&happening, &self.witnesses, world);
             self.hear(at, director, |witness, out| witness.happened(&happening, world, out));
             self.judging(world, |judge, view| judge.happened(&happening, view));

@@ -95,9 +95,6 @@ pub fn printed(text: &str) -> impl Iterator<Item = &'static Definition> {
     })
 }
 
-/// Units of figures that say which one, not how much: a number of a node is no quantity.
-const WHICH: [&str; 2] = ["node", YES_OR_NO];
-
 /// The unit of a line that says whether something is so (1) or not (0). Charts give each such line a lane of
 /// its own, with a bar while it is so.
 pub const YES_OR_NO: &str = "yes or no";
@@ -108,7 +105,7 @@ pub const NOBODY: &str = "nobody";
 /// Whether figures in this unit can be added up and averaged, so that the middle of several runs says
 /// something.
 pub fn is_quantity(unit: &str) -> bool {
-    !WHICH.contains(&unit)
+    unit != YES_OR_NO
 }
 
 #[cfg(test)]

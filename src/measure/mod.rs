@@ -13,6 +13,7 @@ pub mod lookups;
 pub mod losses;
 pub mod merge;
 pub mod network;
+mod picture;
 mod result;
 pub mod sampled;
 mod state;
@@ -21,6 +22,7 @@ mod watcher;
 
 pub use incident::{Incident, IncidentKind, PacketWords, mentions};
 pub use inquest::{Likelihood, NearRun, NonePasses, Parting};
+pub use picture::{Excerpt, LaneMarker, LaneTone, Letter, TimeLane};
 pub use result::{
     Breach, By, ExpectationResult, Expected, Explanation, FaultSpan, Histogram, Measure,
     NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,

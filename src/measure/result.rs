@@ -1,5 +1,6 @@
 //! What a run leaves behind: plain data for the summary, the charts and the exports.
 
+use super::picture::{Excerpt, TimeLane};
 use crate::base::{SimDuration, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -47,6 +48,10 @@ pub struct RunResult {
     pub host_digests: Vec<(String, u64)>,
     /// What the scenario says without effect, or with another one than it seems.
     pub notes: Vec<Note>,
+    /// Hosts and things over time, if somebody has asked.
+    pub lanes: Vec<TimeLane>,
+    /// Stretches of it in words, likewise.
+    pub excerpts: Vec<Excerpt>,
     /// What its swarm came to, if it is one.
     pub swarm: Option<SwarmResult>,
     /// What led to its first failure, if somebody has asked.
@@ -151,6 +156,8 @@ pub struct Explanation {
     pub all: Vec<Reason>,
     /// What else was found out, and what was not looked at.
     pub remarks: Vec<String>,
+    /// All that happened around the chain, and just before the failure.
+    pub excerpts: Vec<Excerpt>,
 }
 
 /// A link in a chain of causes.

@@ -12,6 +12,7 @@ use super::folder::{Folder, LIST, list, part_name};
 use super::sweep::run_files;
 use super::{Chart, charts, json_pretty, measures_parquet, page, timeline};
 use crate::measure::RunResult;
+use crate::scenario::Plan;
 use std::fmt;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -62,14 +63,18 @@ pub fn write_all(
     result: &RunResult,
     wall_s: Option<f64>,
 ) -> Result<Vec<PathBuf>, OutputError> {
-    Folder::open_finished(dir)?.replace(&render_all(result, wall_s), Vec::new())
+    Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s), Vec::new())
 }
 
-/// The files of [`write_all`] as names relative to the folder and their bytes.
-pub fn render_all(result: &RunResult, wall_s: Option<f64>) -> Vec<(String, Vec<u8>)> {
+/// The files of [`write_all`] as names relative to the folder and their bytes; `plan` is for the [`page()`].
+pub fn render_all(
+    result: &RunResult,
+    plan: Option<&Plan>,
+    wall_s: Option<f64>,
+) -> Vec<(String, Vec<u8>)> {
     let charts = charts(result);
     let mut files = vec![
-        ("report.html".to_string(), page(result, &charts).into_bytes()),
+        ("report.html".to_string(), page(result, plan, &charts).into_bytes()),
         ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),
         ("timeline.txt".to_string(), timeline(result).into_bytes()),
         ("measures.parquet".to_string(), measures_parquet(std::slice::from_ref(result))),

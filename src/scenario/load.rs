@@ -68,7 +68,7 @@ fn checked(
     let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
     check_table(&root, &SCENARIO, start, &mut mistakes);
     let mut plan = plan_of(&root, opening_comment(text), &mut mistakes, read_file);
-    plan.notes = mistakes.notes();
+    (plan.notes, plan.text) = (mistakes.notes(), text.into());
     check_vary(&root, start, &mut mistakes, read_file);
     check_small(&root, start, &mut mistakes, read_file);
     check_kb(&root, start, &mut mistakes, read_file);

@@ -27,6 +27,8 @@ pub struct Plan {
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.
     pub story: Vec<String>,
+    /// The file as it is written; empty for a combination of a sweep.
+    pub text: String,
     /// How much simulated time the run takes.
     pub duration: SimDuration,
     /// The seed when the command line names none.

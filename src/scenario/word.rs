@@ -15,9 +15,9 @@ use super::step::Step;
 use super::witness::{Narrator, Witness};
 use super::workload::{Probe, Workload};
 use crate::measure::definition::Definition;
-use crate::measure::{Caption, Heading, PacketWords, Rank, StateTables, Watcher};
+use crate::measure::{Caption, Heading, LaneMarker, PacketWords, Rank, StateTables, Watcher};
 use crate::net::PacketHeader;
-use crate::sim::LogEntry;
+use crate::sim::{LogEntry, What};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -104,6 +104,8 @@ pub struct Watching {
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketWords>,
     /// What a host has of it at a moment.
     pub state: fn(&Glance<'_>, &mut StateTables),
+    /// What a happening makes of the lanes on a page.
+    pub lane: fn(&What<'_>, &Glance<'_>, &mut dyn LaneMarker),
 }
 
 /// Rules that hold beside the expectations of a file: one that is broken fails the run.
@@ -131,6 +133,7 @@ impl Watching {
         narrator: |_| None,
         packet: |_, _, _| None,
         state: |_, _| (),
+        lane: |_, _, _| (),
     };
 }
 

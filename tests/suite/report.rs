@@ -76,7 +76,7 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
     assert!(!text.contains('\u{1b}'));
     let again = r"again  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
     assert!(text.contains(again), "{text}");
-    let page = report::page(&run, &report::charts(&run));
+    let page = report::page(&run, None, &report::charts(&run));
     assert!(!page.contains("<script") && !page.contains("</svg><b>"));
     assert!(page.contains("&lt;script&gt;"));
     for chart in report::charts(&run) {
@@ -158,8 +158,8 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
 
 #[test]
 fn the_same_result_gives_the_same_bytes() {
-    let once = report::render_all(&sample::failover(), None);
-    let twice = report::render_all(&sample::failover(), None);
+    let once = report::render_all(&sample::failover(), None, None);
+    let twice = report::render_all(&sample::failover(), None, None);
     assert!(once == twice);
 }
 
@@ -213,7 +213,7 @@ fn measures_are_read_back_from_parquet() {
 #[test]
 fn the_page_is_one_file_with_everything_in_it() {
     let run = sample::failover();
-    let page = report::page(&run, &report::charts(&run));
+    let page = report::page(&run, None, &report::charts(&run));
     for part in [
         "FAIL",
         "NOT JUDGED",

@@ -55,7 +55,7 @@ fn what_must_never_be_is_not_told_as_if_it_were() {
     assert_eq!(verdict(&result, "the desk loses its name"), Verdict::Pass);
     let text = terminal(&result);
     assert!(text.contains("pass  never: the desk loses its name  "), "{text}");
-    let page = report::page(&result, &[]);
+    let page = report::page(&result, None, &[]);
     assert!(page.contains("<td>never: the desk loses its name</td>"), "{page}");
     let json = report::json(&result, None);
     assert!(json.contains(r#"{"name":"the desk loses its name","kind":"never","#), "{json}");

@@ -67,6 +67,7 @@ pub static BROWSERS: Protocol = Protocol {
         narrator: narrator::narrator,
         packet: packets::packet,
         state: state::state,
+        lane: state::lane,
     },
     ..Protocol::NOTHING
 };

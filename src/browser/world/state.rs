@@ -1,10 +1,13 @@
 //! Roles and lists of browsers as tables.
+//! And what its lane on a page says.
 
+use super::news::{AtBrowser, BrowserNews};
 use super::service::{lists, posts};
 use super::telling::{electorate_in_words, role_in_words};
 use crate::browser::ListKind;
-use crate::measure::{StateHead, StateTables};
+use crate::measure::{LaneMarker, LaneTone, StateHead, StateTables};
 use crate::scenario::Glance;
+use crate::sim::What;
 
 const ROLES: StateHead = ("browsers", &["of", "role"]);
 const LISTS: StateHead = ("browse lists", &["entry", "kind", "known by", "expires"]);
@@ -21,5 +24,18 @@ pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
             let known = if entry.is_local() { "announcement" } else { "another list" };
             out.row(LISTS, &[&entry.name.text(), &word, &known, &glance.when_at(entry.expires)]);
         }
+    }
+}
+
+pub(super) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
+    if let Some(BrowserNews(_, AtBrowser::Post(_))) = what.news() {
+        let best = posts(glance.me, glance.world)
+            .filter(|post| post.keeps_list())
+            .max_by_key(|post| post.role);
+        let tone = |is_master| if is_master { LaneTone::Serving } else { LaneTone::On };
+        out.host_is(
+            "browser",
+            best.map(|post| (tone(post.is_master()), role_in_words(post).into())),
+        );
     }
 }

@@ -5,6 +5,7 @@ use super::ClusterNews;
 use super::plan::ClusterPlan;
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::{GroupId, NodeId, NodeSet, ResourceState, Sighting};
+use crate::measure::catalogue::{NOBODY, YES_OR_NO};
 use crate::measure::definition::{measures, slug};
 use crate::measure::distribution::Distribution;
 use crate::measure::{Counts, Heading, Readings, Watcher};
@@ -135,7 +136,8 @@ struct MeasuredGroup {
     downtime: Distribution,
     /// When a node took it, until it is online.
     taken: Option<SimTime>,
-    owners: Vec<(f64, f64)>,
+    /// From which second on which node had it; 0 for none.
+    owners: Vec<(f64, u8)>,
 }
 
 #[derive(Default)]
@@ -176,7 +178,7 @@ pub(super) fn nodes_of(plan: &Plan) -> Option<Vec<Option<(usize, NodeId)>>> {
 }
 
 pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    let group = MeasuredGroup { owners: vec![(0.0, 0.0)], ..MeasuredGroup::default() };
+    let group = MeasuredGroup { owners: vec![(0.0, 0)], ..MeasuredGroup::default() };
     let cluster = |plan: &ClusterPlan| MeasuredCluster {
         groups: vec![group.clone(); plan.config.groups.len()],
         counts: Counts::of(MEASURES, |measure| !measure.each && !measure.is_counted_when_seen()),
@@ -215,7 +217,15 @@ impl Watcher for ClusterMeasures {
                 let downtime = GROUP_DOWNTIME.of(&[name, &slug(&config.name)], &group.downtime);
                 out.under(Heading::Failover).extend(downtime);
                 let chart = format!("owners-{}", plan.name);
-                out.steps(&chart, &config.name, "node", group.owners.clone());
+                let nodes = (1..).zip(plan.hosts.iter().map(|&host| self.plan.name_of(host)));
+                for (number, owner) in nodes.chain([(0, NOBODY)]) {
+                    let owns = Vec::from_iter(
+                        group.owners.iter().map(|&(at, node)| (at, f64::from(node == number))),
+                    );
+                    if owns.iter().any(|point| point.1 > 0.0) {
+                        out.steps(&chart, &format!("{}: {owner}", config.name), YES_OR_NO, owns);
+                    }
+                }
             }
             let out = out.under(Heading::Failover);
             out.extend(DOWNTIME.of(&[name], &cluster.downtime));
@@ -246,11 +256,11 @@ impl MeasuredCluster {
                 let group = &mut self.groups[usize::from(group.0)];
                 // One that goes from node to node without getting online is on its way all the time.
                 group.taken = group.taken.or(Some(at)).filter(|_| awaited);
-                group.owners.push((at.as_secs_f64(), f64::from(node.0)));
+                group.owners.push((at.as_secs_f64(), node.0));
             }
             OfCluster::Owner(group, owner) => {
                 let owners = &mut self.groups[usize::from(group.0)].owners;
-                let number = owner.map_or(0.0, |owner| f64::from(owner.0));
+                let number = owner.map_or(0, |owner| owner.0);
                 if owners.last().is_none_or(|&(_, last)| last != number) {
                     owners.push((at.as_secs_f64(), number));
                 }

@@ -47,7 +47,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         watcher: measures::watcher,
         measures: &[(Heading::Failover, measures::MEASURES)],
         ranks: &[("cluster.", Rank::First(30))],
-        charts: &[("owners-", "Which node owns the groups of ", "number of the node, 0 for none")],
+        charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
         events: news::events,
         rule_books: &[],
         rules: Some(Ruling {
@@ -58,6 +58,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         narrator: watch::narrator,
         packet: packets::packet,
         state: watch::state,
+        lane: watch::lane,
     },
     other_words: &[
         (&["owner"], &["group_owner"]),

@@ -37,6 +37,7 @@ pub static DHCP: Protocol = Protocol {
         packet: packets::packet,
         state: state::state,
         rule_books: rules::BOOKS,
+        lane: state::lane,
         ..Watching::NOTHING
     },
     ..Protocol::NOTHING

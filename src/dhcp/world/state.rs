@@ -1,11 +1,13 @@
 //! Leases as tables: those that a server has given, and that which a client holds.
+//! And what its lane on a page says.
 
 use super::client::lease_of;
 use super::server::server_of;
 use crate::base::{SimDuration, WallTime};
 use crate::dhcp::Lease;
-use crate::measure::{StateHead, StateTables};
+use crate::measure::{LaneMarker, LaneTone, StateHead, StateTables};
 use crate::scenario::Glance;
+use crate::sim::What;
 
 const GIVEN: StateHead = ("leases given", &["address", "client", "expires"]);
 const HELD: StateHead = ("leases held", &["address", "from", "renews", "expires"]);
@@ -27,5 +29,15 @@ pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
             })
         });
         out.row(HELD, &[&lease.address, &glance.who(lease.server), &renews, &expires]);
+    }
+}
+
+pub(super) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
+    // A cluster starts and stops the server without a word from it.
+    if matches!(what, What::Up) || what.moves_roles() {
+        out.host_is(
+            "dhcp",
+            server_of(glance.host()).map(|_| (LaneTone::Serving, "serving DHCP".into())),
+        );
     }
 }

@@ -3,8 +3,8 @@
 use crate::base::{ActorId, SimTime};
 use crate::explore::narration::packet_in_words;
 use crate::explore::tracer::{TraceLine, Tracer};
-use crate::measure::{Incident, IncidentKind};
-use crate::net::{DropCause, Postmark};
+use crate::measure::{Excerpt, Incident, IncidentKind, Letter};
+use crate::net::Postmark;
 use crate::scenario::{Plan, StepRef};
 use crate::sim::kind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,24 +42,13 @@ pub(super) enum Prompt {
     Other,
 }
 
-/// What became of a message.
-#[derive(Debug)]
-pub(super) struct Letter {
-    number: u64,
-    pub label: String,
-    pub to: Option<ActorId>,
-    pub taken: Vec<(ActorId, SimTime)>,
-    /// Why it was lost; with the host, if it is a broadcast that only some have missed.
-    pub lost: Vec<(DropCause, Option<ActorId>)>,
-}
-
 pub(super) struct Chronicle {
     plan: Arc<Plan>,
     actors: Vec<String>,
     /// Before this only faults and steps are kept.
     pub from: SimTime,
     /// When those are.
-    marked: BTreeSet<SimTime>,
+    pub marked: BTreeSet<SimTime>,
     /// In order.
     pub deeds: Vec<Deed>,
     /// Places of messages among them, by number.
@@ -98,32 +87,28 @@ impl Chronicle {
         self.letters.get(&number).map(|&place| &self.deeds[place])
     }
 
-    fn letter(&mut self, number: u64) -> Option<&mut Letter> {
-        self.deeds[*self.letters.get(&number)?].letter.as_mut()
+    /// All of the moments from `before` deeds ahead of one to `after` deeds behind it.
+    pub fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
+        let at =
+            |place: usize| self.deeds.get(place).or(self.deeds.last()).map(|deed| deed.incident.at);
+        let (from, until) = (at(place.saturating_sub(before))?.max(self.from), at(place + after)?);
+        let first = self.deeds.partition_point(|deed| deed.incident.at < from);
+        let within = self.deeds[first..].iter().take_while(|deed| deed.incident.at <= until);
+        // A storm may have any number at one moment.
+        let rows = within
+            .take(2 * (before + after))
+            .map(|deed| (deed.incident.clone(), deed.letter.clone()));
+        (from <= until).then(|| Excerpt { from, until, rows: rows.collect() })
     }
 
-    fn forget_half(&mut self) {
-        self.from = self.deeds[DEEDS_MAX / 2].incident.at;
-        self.deeds.extract_if(..DEEDS_MAX / 2, |deed| deed.suspect.is_none()).for_each(drop);
-        let places = self.deeds.iter().enumerate();
-        self.letters = places
-            .filter_map(|(place, deed)| Some((deed.letter.as_ref()?.number, place)))
-            .collect();
-    }
-}
-
-impl Tracer for Chronicle {
-    fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
-        self.actors = actors.to_vec();
-        self.marked
-            .extend(faults.iter().flat_map(|&(from, until)| until.into_iter().chain([from])));
+    /// Hands the deeds over, and begins anew.
+    pub fn take(&mut self) -> Vec<Deed> {
+        self.letters.clear();
+        std::mem::take(&mut self.deeds)
     }
 
-    fn wants(&mut self, now: SimTime) -> bool {
-        now >= self.from || self.marked.contains(&now)
-    }
-
-    fn line(&mut self, line: &TraceLine<'_>) {
+    /// Adds what an event has brought.
+    pub fn add(&mut self, line: &TraceLine<'_>) {
         let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
         let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
         let prompt = |actor| match (line.taken_by(actor), of) {
@@ -153,6 +138,7 @@ impl Tracer for Chronicle {
                     let letter = Letter {
                         number,
                         label: words.label,
+                        transaction: words.transaction,
                         to,
                         taken: Vec::new(),
                         lost: Vec::new(),
@@ -175,6 +161,35 @@ impl Tracer for Chronicle {
                 }
             }
         }
+    }
+
+    fn letter(&mut self, number: u64) -> Option<&mut Letter> {
+        self.deeds[*self.letters.get(&number)?].letter.as_mut()
+    }
+
+    fn forget_half(&mut self) {
+        self.from = self.deeds[DEEDS_MAX / 2].incident.at;
+        self.deeds.extract_if(..DEEDS_MAX / 2, |deed| deed.suspect.is_none()).for_each(drop);
+        let places = self.deeds.iter().enumerate();
+        self.letters = places
+            .filter_map(|(place, deed)| Some((deed.letter.as_ref()?.number, place)))
+            .collect();
+    }
+}
+
+impl Tracer for Chronicle {
+    fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
+        self.actors = actors.to_vec();
+        self.marked
+            .extend(faults.iter().flat_map(|&(from, until)| until.into_iter().chain([from])));
+    }
+
+    fn wants(&mut self, now: SimTime) -> bool {
+        now >= self.from || self.marked.contains(&now)
+    }
+
+    fn line(&mut self, line: &TraceLine<'_>) {
+        self.add(line);
         if self.deeds.len() > DEEDS_MAX {
             self.forget_half();
         }

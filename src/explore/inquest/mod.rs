@@ -4,9 +4,11 @@
 mod case;
 mod chronicle;
 mod diff;
+mod excerpts;
 mod focus;
 mod reasons;
 mod when;
 mod why;
 
 pub use case::{Inquest, InquestError};
+pub use excerpts::ExcerptTaker;

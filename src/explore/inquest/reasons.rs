@@ -1,10 +1,10 @@
 //! Deeds as reasons: each in a sentence with what prompted it, repetitions as one, and how much each says.
 
-use super::chronicle::{Chronicle, Deed, Letter, Prompt};
+use super::chronicle::{Chronicle, Deed, Prompt};
 use super::focus::{Focus, Nearness};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::figures::some_of;
-use crate::measure::{IncidentKind, Reason};
+use crate::measure::{IncidentKind, Letter, Reason};
 use crate::net::DropCause;
 
 /// A message is late that took longer: the shortest time for which any of the protocols waits for an answer.

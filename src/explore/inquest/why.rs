@@ -23,6 +23,10 @@ const CHAIN: usize = 14;
 const TRIAL_EVENTS: u64 = 4_000_000;
 const TRIALS_MAX: usize = 16;
 
+/// Rows of the message diagram before the failure, and on either side of a reason.
+const ROWS_BEFORE: usize = 3_000;
+const ROWS_AROUND: usize = 60;
+
 /// A failure that comes this much later is another one.
 const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 
@@ -65,7 +69,13 @@ impl Inquest<'_> {
         let needed = suspects.iter().filter(|lead| lead.weight == NEEDED).take(BRIEF).chain(root);
         let chain = told(weightiest(&leads, CHAIN - BRIEF).chain(needed).collect());
         let all = told(leads.iter().chain(&suspects).collect());
-        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks })
+        let around = weightiest(&leads, CHAIN - BRIEF)
+            .map(|lead| chronicle.excerpt(lead.place, ROWS_AROUND, ROWS_AROUND));
+        let excerpts = around
+            .chain([chronicle.excerpt(chronicle.deeds.len(), ROWS_BEFORE, 0)])
+            .flatten()
+            .collect();
+        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks, excerpts })
     }
 
     /// When it broke, all that happened until then, and what of that it is about.

@@ -50,6 +50,7 @@ pub static NBT: Protocol = Protocol {
         packet: packets::packet,
         state: state::state,
         rule_books: rules::BOOKS,
+        lane: state::lane,
     },
     ..Protocol::NOTHING
 };

@@ -327,7 +327,7 @@ mod tests {
     fn lines_have_the_colours_of_a_run_and_numbers_of_nodes_are_not_averaged() {
         let lines = [("queue", "wins-b", "requests"), ("queue", "wins-a", "requests")];
         let mut series = lines.map(|(chart, line, unit)| series(chart, line, unit)).to_vec();
-        series.push(self::series("owners-mars", "billing", "node"));
+        series.push(self::series("owners-mars", "billing", catalogue::YES_OR_NO));
         let names = |charts: &[Chart]| -> Vec<Vec<String>> {
             charts.iter().map(|c| c.lines.iter().map(|l| l.name.clone()).collect()).collect()
         };

@@ -22,8 +22,7 @@ const FAILED_MAX: usize = 200;
 pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     let mut page = Html::begin(sweep.outcome(), &sweep.title, &facts(sweep), missing(sweep));
     if sweep.missing() > 0 && !completing.is_empty() {
-        let lines: Vec<String> = completing.iter().map(|line| escape(line)).collect();
-        page.markup(&format!("<pre>{}</pre>", lines.join("\n")));
+        page.lines(&completing.join("\n"));
     }
     settings(&mut page, sweep);
     failures(&mut page, sweep);
@@ -146,7 +145,7 @@ fn failures(page: &mut Html, sweep: &Sweep) {
             setting(sweep, c),
             what,
             figures,
-            format!("<td><code>{again}</code><br><code>{why}</code></td>"),
+            format!("<td><code>{again}</code><code>{why}</code></td>"),
         ]
     });
     page.table(&head, rows);

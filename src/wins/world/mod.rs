@@ -44,6 +44,7 @@ pub(crate) static WINS: Protocol = Protocol {
         packet: packets::packet,
         state: state::state,
         rule_books: rules::BOOKS,
+        lane: state::lane,
     },
     ..Protocol::NOTHING
 };

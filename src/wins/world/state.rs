@@ -1,8 +1,11 @@
 //! The database of a WINS server as a table.
+//! And what its lane on a page says.
 
-use crate::measure::{StateHead, StateTables};
+use super::news::WinsNews;
+use crate::measure::{LaneMarker, LaneTone, StateHead, StateTables};
 use crate::scenario::Glance;
 use crate::scenario::parameters::word_of;
+use crate::sim::What;
 
 const RECORDS: StateHead =
     ("WINS records", &["name", "kind", "state", "owner", "version", "expires", "addresses"]);
@@ -23,5 +26,13 @@ pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
             RECORDS,
             &[&name, &kind, &word_of(record.state), &owner, &record.version, &expires, &addresses],
         );
+    }
+}
+
+pub(super) fn lane(what: &What<'_>, _: &Glance<'_>, out: &mut dyn LaneMarker) {
+    match what.news() {
+        Some(WinsNews::Up) => out.host_is("wins", Some((LaneTone::Serving, "serving WINS".into()))),
+        Some(WinsNews::Down) => out.host_is("wins", None),
+        _ => {}
     }
 }

@@ -26,8 +26,6 @@ impl Dice {
 pub fn failover() -> RunResult {
     let mut dice = Dice(7);
     RunResult {
-        why: None,
-        swarm: None,
         labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
         title: "WINS primary failover".into(),
@@ -54,6 +52,7 @@ pub fn failover() -> RunResult {
         notable_left_out: 0,
         notes: Vec::new(),
         host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
+        ..RunResult::default()
     }
 }
 

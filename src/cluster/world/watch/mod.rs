@@ -21,7 +21,7 @@ use words::{gave_up, halted, overwrites};
 
 pub use keys::Loss;
 pub(super) use narrator::narrator;
-pub(super) use state::state;
+pub(super) use state::{lane, state};
 
 use crate::base::{SimDuration, SimTime};
 use crate::cluster::world::ClusterWorld;

@@ -1,13 +1,16 @@
 //! A node of a cluster as tables: its membership, the groups that it owns, its copy of checkpointed keys.
+//! And what its lane on a page says.
 
 use super::key_parts::differences;
-use crate::cluster::NodeId;
-use crate::cluster::world::ClusterWorld;
+use crate::cluster::world::news::ClusterNews;
 use crate::cluster::world::now::{group_online, name_of, service, state_at};
-use crate::measure::{StateHead, StateTables};
+use crate::cluster::world::{ClusterSite, ClusterWorld};
+use crate::cluster::{GroupId, NodeId, Sighting};
+use crate::measure::{LaneMarker, LaneTone, StateHead, StateTables};
 use crate::registry::{KeyPath, RegKey};
 use crate::scenario::parameters::word_of;
 use crate::scenario::{Glance, HostRef};
+use crate::sim::What;
 
 const NODES: StateHead = ("cluster nodes", &["service", "members", "quorum owner", "last update"]);
 const GROUPS: StateHead = ("cluster groups", &["group", "state"]);
@@ -16,7 +19,7 @@ const KEYS: StateHead = ("checkpointed keys", &["resource", "key", "content"]);
 
 pub(in crate::cluster::world) fn state(glance: &Glance<'_>, out: &mut StateTables) {
     let (world, me) = (glance.world, glance.me.id());
-    let Some(site) = world.clusters().iter().find(|site| site.spec().hosts.contains(&me)) else {
+    let Some(site) = site_of(glance) else {
         return;
     };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
@@ -51,4 +54,46 @@ pub(in crate::cluster::world) fn state(glance: &Glance<'_>, out: &mut StateTable
             &[&name_of(resource, site, world), &key, &content.map_or("not there", |_| &values)],
         );
     }
+}
+
+pub(in crate::cluster::world) fn lane(
+    what: &What<'_>,
+    glance: &Glance<'_>,
+    out: &mut dyn LaneMarker,
+) {
+    let state = match what.news() {
+        Some(ClusterNews::Up) => Some((LaneTone::On, "joining")),
+        Some(ClusterNews::Down(_)) => Some((LaneTone::Troubled, "cluster service stopped")),
+        Some(ClusterNews::Observed(Sighting::RegroupBegan)) => {
+            Some((LaneTone::Troubled, "regrouping"))
+        }
+        Some(ClusterNews::Observed(Sighting::Formed | Sighting::Joined | Sighting::Members(_))) => {
+            Some((LaneTone::Serving, "cluster member"))
+        }
+        Some(ClusterNews::Observed(
+            Sighting::Resource { .. } | Sighting::GroupTaken(_) | Sighting::GroupGiven(_),
+        )) => None,
+        _ => return,
+    };
+    state.into_iter().for_each(|(tone, says)| out.host_is("cluster", Some((tone, says.into()))));
+    let Some((site, plan)) = site_of(glance).zip(glance.plan.cluster_of(glance.me)) else { return };
+    let of = if glance.plan.clusters().len() > 1 { &plan.name } else { "group" };
+    for (id, group) in (0..).map(GroupId).zip(&plan.config.groups) {
+        let owner = site
+            .owner(id)
+            .and_then(|node| site.host(node))
+            .map(|host| glance.plan.name_of(HostRef(host.0)));
+        let (tone, says) = match owner {
+            None => (LaneTone::Off, "no owner".into()),
+            Some(owner) if group_online(id, site, glance.world) => {
+                (LaneTone::Serving, format!("on {owner}"))
+            }
+            Some(owner) => (LaneTone::Troubled, format!("not online, on {owner}")),
+        };
+        out.thing_is(&format!("{of} {}", group.name), tone, &says);
+    }
+}
+
+fn site_of<'a>(glance: &Glance<'a>) -> Option<&'a ClusterSite> {
+    glance.world.clusters().iter().find(|site| site.spec().hosts.contains(&glance.me.id()))
 }

@@ -1,0 +1,132 @@
+//! Lanes of hosts over time: whether each is on, and what its protocols say that it is.
+
+use crate::base::{ActorId, SimTime};
+use crate::measure::{LaneMarker, LaneTone, TimeLane};
+use crate::protocols::protocols;
+use crate::scenario::{Glance, HostRef, Occurrence, Plan};
+use crate::sim::{Happening, Life, What, World};
+use std::collections::BTreeMap;
+
+/// With no more hosts than this each has a lane.
+const ALL_UP_TO: usize = 32;
+/// Else servers and victims of faults have, and so many of each entry, up to so many in all.
+const OF_EACH_ENTRY: usize = 4;
+const HOSTS_MAX: usize = 64;
+
+#[derive(Default)]
+pub(super) struct LaneRecorder {
+    hosts: BTreeMap<HostRef, HostLane>,
+    things: Vec<TimeLane>,
+}
+
+struct HostLane {
+    lane: TimeLane,
+    respects: BTreeMap<&'static str, (LaneTone, String)>,
+}
+
+impl LaneRecorder {
+    pub fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
+        let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
+        let servers = plan.host_refs().filter(|&host| {
+            plan.hosts[host.index()].has_server || plan.hosts[host.index()].needs_registry
+        });
+        let firsts = plan
+            .by_group()
+            .flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
+        let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
+        let mut hosts = BTreeMap::new();
+        for host in servers.chain(firsts).chain(victims) {
+            if hosts.len() < HOSTS_MAX && !plan.hosts[host.index()].computer.is_empty() {
+                let spans = vec![(SimTime::ZERO, LaneTone::Off, "off".into())];
+                let lane = TimeLane {
+                    name: plan.name_of(host).into(),
+                    host: Some(ActorId(host.0)),
+                    spans,
+                };
+                hosts.insert(host, HostLane { lane, respects: BTreeMap::new() });
+            }
+        }
+        LaneRecorder { hosts, things: Vec::new() }
+    }
+
+    #[inline]
+    pub fn happened(&mut self, happening: &Happening<'_>, plan: &Plan, world: &World) {
+        let (me, at) = (HostRef(happening.host.0), happening.at);
+        let Some(own) = self.hosts.get_mut(&me) else { return };
+        let has_changed =
+            matches!(happening.what, What::Up | What::Down(_) | What::Paused(_) | What::Moved);
+        let mut marker = Marking { at, own, things: &mut self.things, has_changed };
+        for protocol in protocols() {
+            (protocol.watching.lane)(&happening.what, &Glance { plan, world, me, at }, &mut marker);
+        }
+        if marker.has_changed {
+            own.draw(at, me, world);
+        }
+    }
+
+    /// The director has acted, at one host or at any. Hosts do not tell that they boot.
+    pub fn look(&mut self, at: SimTime, actor: ActorId, world: &World) {
+        let is_host = (actor.0 as usize) < world.hosts().len();
+        let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };
+        for (&host, own) in self.hosts.range_mut(HostRef(first)..=HostRef(last)) {
+            if world.host(host.id()).life() != Life::On {
+                own.draw(at, host, world);
+            }
+        }
+    }
+
+    pub fn finish(self) -> Vec<TimeLane> {
+        self.things.into_iter().chain(self.hosts.into_values().map(|own| own.lane)).collect()
+    }
+}
+
+impl HostLane {
+    fn draw(&mut self, at: SimTime, host: HostRef, world: &World) {
+        let host = world.host(host.id());
+        if !host.is_up() {
+            self.respects.clear();
+        }
+        let said = Vec::from_iter(self.respects.values().map(|state| &*state.1)).join(", ");
+        let (tone, says) = match (host.life(), self.respects.values().map(|state| state.0).max()) {
+            (Life::Off, _) => (LaneTone::Off, "off"),
+            (Life::Booting, _) => (LaneTone::Booting, "booting"),
+            (Life::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
+            (Life::Paused, _) => (LaneTone::Troubled, "stands still"),
+            (Life::On, _) if host.address().is_unspecified() => {
+                (LaneTone::Troubled, "has no address")
+            }
+            (Life::On, None) => (LaneTone::On, "on"),
+            (Life::On, Some(tone)) => (tone, &*said),
+        };
+        self.lane.set(at, tone, says);
+    }
+}
+
+struct Marking<'a> {
+    at: SimTime,
+    own: &'a mut HostLane,
+    things: &'a mut Vec<TimeLane>,
+    has_changed: bool,
+}
+
+impl LaneMarker for Marking<'_> {
+    fn host_is(&mut self, respect: &'static str, state: Option<(LaneTone, String)>) {
+        self.has_changed |= self.own.respects.remove(respect) != state;
+        self.own.respects.extend(state.map(|state| (respect, state)));
+    }
+
+    fn thing_is(&mut self, name: &str, tone: LaneTone, says: &str) {
+        match self.things.iter_mut().find(|thing| thing.name == name) {
+            Some(thing) => {
+                let home = thing.spans.iter().find(|span| span.1 == LaneTone::Serving);
+                let is_away = tone == LaneTone::Serving && home.is_some_and(|home| home.2 != says);
+                thing.set(self.at, if is_away { LaneTone::FailedOver } else { tone }, says);
+            }
+            None => self.things.push(TimeLane {
+                name: name.into(),
+                host: None,
+                spans: vec![(self.at, tone, says.into())],
+            }),
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Lanes over time, with faults, steps and the failure as marks above them.
+
+use crate::measure::{By, LaneTone, RunResult, TimeLane};
+use crate::report::format::{clock, escape, grouped};
+use crate::report::html::Html;
+
+/// Bars that all lanes share; what a lane has beyond its part is one bar that says so.
+const BARS_MAX: usize = 8_000;
+/// Faults and steps that get a mark, and rows for faults that overlap.
+const MARKS_MAX: usize = 500;
+const FAULT_ROWS: usize = 6;
+/// Bars that the text of a lane tells of.
+const TOLD_MAX: usize = 12;
+
+const TONES: [(LaneTone, &str); 6] = [
+    (LaneTone::Off, "off"),
+    (LaneTone::Booting, "booting"),
+    (LaneTone::On, "on"),
+    (LaneTone::Serving, "serving"),
+    (LaneTone::FailedOver, "failed-over"),
+    (LaneTone::Troubled, "in-trouble"),
+];
+
+pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
+    let end = result.sim_time.as_secs_f64().max(1e-9);
+    page.heading("Hosts over time");
+    let legend = TONES.map(|(_, class)| {
+        format!("<span class=\"chip {class}\">{}</span>", class.replace('-', " "))
+    });
+    page.markup(&format!("<p>{}</p>", legend.join(" ")));
+    page.markup(include_str!("lanes.html").trim_end());
+    page.markup(
+        "<div id=\"lanes\" class=\"wide\" tabindex=\"0\" role=\"group\" aria-label=\"lanes\"><div>",
+    );
+    page.markup("<div class=\"lane\" aria-hidden=\"true\"><b></b><div id=\"axis\"></div></div>");
+    for (name, marks) in marks(result, end).into_iter().filter(|(_, marks)| !marks.is_empty()) {
+        page.markup(&format!("<div class=\"lane\"><b>{name}</b><div>{marks}</div></div>"));
+    }
+    result.lanes.iter().for_each(|one| page.markup(&lane(one, end, BARS_MAX / result.lanes.len())));
+    page.markup("</div></div>");
+    let drawn = result.lanes.iter().filter(|lane| lane.host.is_some()).count();
+    page.more(
+        hosts,
+        drawn,
+        "hosts: servers, victims of faults and the first few of each kind are drawn",
+    );
+    page.more(result.faults.len(), MARKS_MAX, "faults");
+}
+
+/// The attributes that put something at its time.
+fn placed(class: &str, (from, until): (f64, f64), end: f64, says: &str) -> String {
+    let (left, width, title) = (from / end * 100.0, (until - from) / end * 100.0, escape(says));
+    format!(
+        "class=\"{class}\" style=\"left:{left:.4}%;width:{width:.4}%\" data-at=\"{from}\" title=\"{}: {title}\"",
+        clock(from)
+    )
+}
+
+fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
+    let mark = |class, span, says: &str| {
+        format!("<a href=\"#messages\" {}></a>", placed(class, span, end, says))
+    };
+    let mut rows = vec![(f64::MIN, String::new()); FAULT_ROWS];
+    for fault in result.faults.iter().take(MARKS_MAX) {
+        let (span, title) = ((fault.from, fault.until), fault.title());
+        match rows.iter_mut().find(|(free_from, _)| *free_from <= fault.from) {
+            Some((free_from, row)) => {
+                *free_from = fault.until;
+                *row += &format!(
+                    "<a href=\"#messages\" {}><span>{}</span></a>",
+                    placed("hit", span, end, &title),
+                    escape(&title)
+                );
+            }
+            None => rows[FAULT_ROWS - 1].1 += &mark("hit", (fault.from, fault.from), &title),
+        }
+    }
+    let at = |seconds: f64| (seconds, seconds);
+    let steps = result.notable.iter().filter(|moment| moment.by == By::Step).take(MARKS_MAX);
+    let steps = steps.map(|step| mark("step", at(step.at.as_secs_f64()), &step.what));
+    let failures = result.expectations.iter().filter_map(|one| {
+        Some(mark("broken", at(one.breach.as_ref()?.at.as_secs_f64()), &one.title()))
+    });
+    let faults =
+        rows.into_iter().enumerate().map(|(n, (_, row))| (if n == 0 { "faults" } else { "" }, row));
+    [("failures", failures.collect()), ("steps", steps.collect())]
+        .into_iter()
+        .chain(faults)
+        .collect()
+}
+
+fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
+    let ends = lane.spans.iter().skip(1).map(|span| span.0.as_secs_f64()).chain([end]);
+    let bar = |class, span, says: &str| {
+        format!("<i {}><span>{}</span></i>", placed(class, span, end, says), escape(says))
+    };
+    let mut bars = String::new();
+    for ((from, tone, says), until) in lane.spans.iter().zip(ends).take(bars_max) {
+        let class = TONES.iter().find(|known| known.0 == *tone).map_or("", |known| known.1);
+        bars += &bar(class, (from.as_secs_f64(), until), says);
+    }
+    if let Some((from, ..)) = lane.spans.get(bars_max) {
+        let more = grouped((lane.spans.len() - bars_max) as u64);
+        bars += &bar(
+            "",
+            (from.as_secs_f64(), end),
+            &format!("{more} more changes, which are not drawn"),
+        );
+    }
+    let told = lane
+        .spans
+        .iter()
+        .take(TOLD_MAX)
+        .map(|(from, _, says)| format!("from {} {says}", clock(from.as_secs_f64())));
+    let (name, told) = (escape(&lane.name), escape(&Vec::from_iter(told).join("; ")));
+    let (host, label) = match lane.host {
+        Some(host) => {
+            (format!(" data-host=\"{}\"", host.0), format!("<a href=\"#messages\">{name}</a>"))
+        }
+        None => (String::new(), name.clone()),
+    };
+    format!(
+        "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" aria-label=\"{name}: {told}\">{bars}</div></div>"
+    )
+}

@@ -1,0 +1,139 @@
+//! The message diagram: its rows as data, which `page.js` draws as far as they are in sight.
+
+use crate::base::{ActorId, SimTime};
+use crate::measure::{Excerpt, Incident, IncidentKind, Letter, RunResult};
+use crate::report::command::again;
+use crate::report::format::{clock, escape};
+use crate::report::html::Html;
+use crate::scenario::{HostRef, Plan};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// Values by the order in which they came first: rows have their numbers.
+struct Numbering<T>(BTreeMap<T, usize>);
+
+impl<T: Ord> Numbering<T> {
+    fn of(&mut self, value: T) -> usize {
+        let next = self.0.len();
+        *self.0.entry(value).or_insert(next)
+    }
+}
+
+struct DiagramData<'a> {
+    plan: &'a Plan,
+    texts: Numbering<String>,
+    transactions: Numbering<Option<u64>>,
+    /// Of those that take part: the name, and that of its entry.
+    hosts: BTreeMap<u32, (&'a str, usize)>,
+    rows: Vec<Value>,
+    micros: u64,
+}
+
+pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
+    let mut excerpts: Vec<&Excerpt> =
+        result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts)).collect();
+    excerpts.sort_by_key(|excerpt| excerpt.from);
+    // Number 0 is no text, and no transaction.
+    let (texts, transactions) =
+        (Numbering([(String::new(), 0)].into()), Numbering([(None, 0)].into()));
+    let mut data = DiagramData {
+        plan,
+        texts,
+        transactions,
+        hosts: BTreeMap::new(),
+        rows: Vec::new(),
+        micros: 0,
+    };
+    let (end, mut covered, mut first_gap) =
+        (SimTime::ZERO + result.sim_time, None::<SimTime>, None);
+    for excerpt in
+        excerpts.into_iter().chain([&Excerpt { from: end, until: end, rows: Vec::new() }])
+    {
+        if let Some(from) = covered.filter(|&covered| covered < excerpt.from) {
+            first_gap.get_or_insert(from);
+            let says =
+                format!("from here to {} nothing was kept", clock(excerpt.from.as_secs_f64()));
+            let row = json!([data.step_to(from), -1, "gap", data.texts.of(says), 0]);
+            data.rows.push(row);
+        }
+        let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
+        new.for_each(|(incident, letter)| data.add(incident, letter.as_ref()));
+        covered = covered.max(Some(excerpt.until));
+    }
+    page.heading("Messages");
+    page.markup(include_str!("messages.html").trim_end());
+    if let Some(from) = first_gap.map(|from| from.since(SimTime::ZERO).secs()) {
+        let stretch = format!("{from}s..{}s", (from + 60).min(result.sim_time.secs()));
+        page.markup(&format!(
+            "<p class=\"soft\">This run is large: kept are its start and the time around faults, steps and its first \
+             failure. Any other stretch, however long, comes with <code>{} --messages {stretch} --out DIR</code></p>",
+            escape(&again(result))
+        ));
+    }
+    let texts = BTreeMap::from_iter(data.texts.0.into_iter().map(|(text, number)| (number, text)));
+    let all = json!({
+        "end": result.sim_time.as_secs_f64(), "hosts": data.hosts, "texts": Vec::from_iter(texts.into_values()), "rows": data.rows,
+    });
+    // No text can end the script.
+    let all = all.to_string().replace('<', "\\u003c");
+    page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));
+}
+
+impl DiagramData<'_> {
+    /// Microseconds since the row before.
+    fn step_to(&mut self, at: SimTime) -> u64 {
+        (at.0 / 1000).saturating_sub(std::mem::replace(&mut self.micros, at.0 / 1000))
+    }
+
+    /// -1 for nobody, a fault or the operator.
+    fn host(&mut self, actor: Option<ActorId>) -> i64 {
+        let Some(host) =
+            actor.map(|actor| HostRef(actor.0)).filter(|host| host.index() < self.plan.hosts.len())
+        else {
+            return -1;
+        };
+        let (plan, texts) = (self.plan, &mut self.texts);
+        self.hosts.entry(host.0).or_insert_with(|| {
+            (plan.name_of(host), texts.of(plan.group_of(host).template.clone()))
+        });
+        host.0.into()
+    }
+
+    /// `[step, host, kind, says, about]`, and of a message also `label, transaction, to, [[taker, microseconds]],
+    /// [[cause, who missed it]]`.
+    fn add(&mut self, incident: &Incident, letter: Option<&Letter>) {
+        let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
+        let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
+        let [says, about] =
+            [incident.says.clone(), about.unwrap_or_default()].map(|text| self.texts.of(text));
+        let Some(letter) = letter else {
+            return self.rows.push(json!([step, host, incident.kind, says, about]));
+        };
+        let taken = Vec::from_iter(
+            letter
+                .taken
+                .iter()
+                .map(|&(by, at)| (self.host(Some(by)), at.since(incident.at).0 / 1000)),
+        );
+        let lost = Vec::from_iter(
+            letter
+                .lost
+                .iter()
+                .map(|&(cause, by)| (self.texts.of(cause.to_string()), self.host(by))),
+        );
+        let (label, to) = (self.texts.of(letter.label.clone()), self.host(letter.to));
+        let transaction = self.transactions.of(letter.transaction);
+        self.rows.push(json!([
+            step,
+            host,
+            incident.kind,
+            says,
+            about,
+            label,
+            transaction,
+            to,
+            taken,
+            lost
+        ]));
+    }
+}

@@ -1,0 +1,187 @@
+//! `report.html`: the whole run on one page that opens offline, light or dark as the reader's system is. Only
+//! zoom and the message diagram need its script.
+
+mod lanes;
+mod messages;
+mod network;
+
+use super::Chart;
+use super::command::{about_run, again};
+use super::format::{called_in, clock, date, duration, escape, grouped, so_many, title_of, value};
+use super::html::{Html, td};
+use super::summary::{fault_time, missing, verdict_key, verdict_word};
+use super::timeline::{self, fault_figures};
+use crate::measure::{Explanation, Measure, Reason, RunResult};
+use crate::scenario::Plan;
+
+/// More rows of the timeline than this are in `timeline.txt`.
+const ENTRIES_MAX: usize = 500;
+
+/// Bytes of a scenario that are shown.
+const TEXT_MAX: usize = 200_000;
+
+/// The page. `charts` are drawn into it; with the `plan` also network, lanes, messages and the scenario.
+pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String {
+    let RunResult { scenario, seed, digest, .. } = result;
+    let begins = match result.epoch_unix_s {
+        0 => String::new(),
+        epoch => format!(" from {}", date(epoch / 86_400)),
+    };
+    let (time, events) = (duration(result.sim_time.as_secs_f64()), so_many(result.events, "event"));
+    let facts = format!(
+        "{scenario} · seed {seed} · {time} simulated{begins} · {events} · digest {digest:016x}"
+    );
+    let mut page = Html::begin(result.verdict(), title_of(result), &facts, missing(result));
+    result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.in_words()));
+    result.why.iter().for_each(|why| cause(&mut page, why));
+    page.links_here();
+    expectations(&mut page, result);
+    if let Some(plan) = plan {
+        about(&mut page, plan);
+        network::network(&mut page, plan);
+        lanes::lanes(&mut page, result, plan.host_count());
+    }
+    faults(&mut page, result);
+    plan.iter().for_each(|plan| messages::messages(&mut page, result, plan));
+    page.charts(charts);
+    measures(&mut page, result);
+    story(&mut page, result);
+    page.heading("Run it again");
+    page.markup(&format!(
+        "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
+         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&again(result))));
+    if result.why.is_some() {
+        page.paragraph(
+            "",
+            "All causes, the nearest run that passes, the point of no return, a smaller scenario:",
+        );
+        page.lines(
+            &["why", "diff", "when", "shrink"].map(|verb| about_run(verb, result)).join("\n"),
+        );
+    }
+    if let Some(plan) = plan {
+        page.heading("The scenario");
+        page.lines(&plan.text[..plan.text.floor_char_boundary(TEXT_MAX)]);
+        page.more(plan.text.len(), TEXT_MAX, "bytes in its file");
+        page.markup(concat!("<script>\n", include_str!("page.js"), "</script>"));
+    }
+    page.end()
+}
+
+/// A link to the messages of a moment.
+fn link(seconds: f64, more: &str, text: &str) -> String {
+    format!("<a href=\"#messages\" data-at=\"{seconds}\"{more}>{}</a>", escape(text))
+}
+
+/// A cell with a time that is such a link.
+fn time_cell(seconds: f64, more: &str, text: &str) -> String {
+    format!("<td class=\"t\">{}</td>", link(seconds, more, text))
+}
+
+fn cause(page: &mut Html, why: &Explanation) {
+    let row = |it: &Reason| {
+        [time_cell(it.at.as_secs_f64(), "", &it.at.to_string()), td("t", &it.who), td("", &it.says)]
+    };
+    let (title, detail) = (escape(&why.failure.title()), escape(&why.failure.detail));
+    page.markup(&format!(
+        "<section class=\"card\" id=\"cause\"><b class=\"fail\">{title}</b>: {detail}"
+    ));
+    page.markup("<h3>Because, from the latest backwards</h3>");
+    page.table(&[], why.brief.iter().map(row));
+    why.remarks.iter().for_each(|remark| page.paragraph("soft", remark));
+    page.markup("<details><summary>More of what led to it</summary>");
+    page.table(&[], why.chain.iter().map(row));
+    page.markup("</details></section><br>");
+}
+
+/// The story with which the scenario's file opens.
+fn about(page: &mut Html, plan: &Plan) {
+    page.heading("What this is");
+    page.paragraph("soft", "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.");
+    for lines in plan.story.split(String::is_empty).filter(|lines| !lines.is_empty()) {
+        match lines.iter().any(|line| line.starts_with([' ', '-'])) {
+            true => page.lines(&lines.join("\n")),
+            false => page.paragraph("", &lines.join(" ")),
+        }
+    }
+}
+
+fn expectations(page: &mut Html, result: &RunResult) {
+    page.heading("Expectations");
+    if result.expectations.is_empty() {
+        return page.paragraph("", "None in this scenario: the verdict says only that it ran.");
+    }
+    let rows = result.expectations.iter().map(|e| {
+        let class = format!("t verdict {}", verdict_key(e.verdict));
+        let there =
+            e.breach.iter().map(|it| format!(" {}", link(it.at.as_secs_f64(), "", "messages")));
+        [
+            td(&class, verdict_word(e.verdict)),
+            td("", e.title()),
+            format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>()),
+        ]
+    });
+    page.table(&[], rows);
+}
+
+fn faults(page: &mut Html, result: &RunResult) {
+    if result.faults.is_empty() {
+        return;
+    }
+    page.heading("Faults and what they cost");
+    let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
+        let figures = fault_figures(result, i).join(" · ");
+        [
+            time_cell(
+                fault.from,
+                &format!(" data-until=\"{}\"", fault.until),
+                &fault_time(fault, result),
+            ),
+            td("", fault.title()),
+            td("", figures),
+        ]
+    });
+    page.table(&[], rows);
+    page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
+}
+
+fn measures(page: &mut Html, result: &RunResult) {
+    if result.measures.is_empty() {
+        return;
+    }
+    page.heading("Measures");
+    let row = |m: &Measure| {
+        [td("", called_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
+    };
+    let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
+    page.table(&head, result.measures.iter().map(row));
+}
+
+fn cells(m: &Measure) -> [String; 6] {
+    let figure = |v: f64| if m.n == 0 { "-".to_string() } else { value(v, &m.unit) };
+    let [min, p50, p90, p99] = if m.n == 1 {
+        [const { String::new() }; 4] // one value has no distribution
+    } else {
+        [m.min, m.p50, m.p90, m.p99].map(figure)
+    };
+    [grouped(m.n), min, p50, p90, p99, figure(m.max)]
+}
+
+fn story(page: &mut Html, result: &RunResult) {
+    let entries = timeline::entries(result);
+    if entries.is_empty() {
+        return;
+    }
+    page.heading("What happened");
+    let rows = entries.iter().take(ENTRIES_MAX).map(|e| {
+        let class = match (e.fault, e.step) {
+            (true, _) => "t fail",
+            (_, true) => "t open",
+            _ => "t",
+        };
+        [time_cell(e.at, "", &clock(e.at)), td(class, &e.who), td("", &e.what)]
+    });
+    page.table(&[], rows);
+    page.more(entries.len(), ENTRIES_MAX, "in timeline.txt");
+    page.more(result.notable_left_out as usize, 0, "moments, which --trace has");
+}

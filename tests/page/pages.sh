@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Pages of every protocol and of a sweep, looked at in headless Chromium; screenshots go to out/pages/shots.
+# Needs chromium, and playwright in target/playwright, as .ci/run installs them.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+target=${CARGO_TARGET_DIR:-target}
+winstorm=${WINSTORM:-$target/release/winstorm}
+pages=()
+make() {
+    local out=out/pages/$1 status=0
+    "$winstorm" "${@:3}" --out "$out" >/dev/null || status=$?
+    [ "$status" = "$2" ] || { echo "$1 ended with $status, not $2"; exit 1; }
+    size=$(wc -c <"$out/report.html")
+    [ "$size" -lt 5000000 ] || { echo "the page of $1 has $size bytes"; exit 1; }
+    pages+=("$out/report.html")
+}
+make wins 0 run scenarios/wins/primary-failover.toml
+make cluster 1 run scenarios/cluster/swarm-two-nodes.toml --set 'cluster.mars.planted=["late-rearm"]'
+make browsers 0 run scenarios/browser/three-subnets.toml
+make dhcp 0 run scenarios/dhcp/server-dies.toml
+make storm 0 run scenarios/storms/monday-morning.toml
+make sweep 0 sweep scenarios/basics/two-hosts.toml --seeds 1..12 --exit-zero \
+    --vary 'subnet.office={network="10.1.0.0/24",loss="1%"},{network="10.1.0.0/24",loss="20%"}' \
+    --vary duration=1h,2h
+PYTHONPATH=$target/playwright python3 tests/page/look.py out/pages/shots "${pages[@]}"
