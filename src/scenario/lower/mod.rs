@@ -24,6 +24,7 @@ mod swarm;
 mod words;
 mod workloads;
 
+pub use several::each_alone;
 pub use build::{Build, ReadFile};
 pub use faults::made_label;
 pub(crate) use names::in_capitals;

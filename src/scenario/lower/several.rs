@@ -26,16 +26,15 @@ impl Build<'_> {
             let text = |key| table.text(key).map(str::to_string);
             let (label, background) = (text("label").unwrap_or_default(), text("background"));
             self.plan.bundles.push(BundlePlan { label, background });
-            let parts = || each.items().iter().filter_map(|part| Some((part.span, part.table()?)));
+            let parts = || each.items().iter().filter_map(Item::table);
             if each.items().is_empty() {
                 self.mistake(each.span, format!("this entry stands for no {key}"));
             }
-            let shared = table.entries.iter().filter(|e| is_shared(e));
-            for entry in shared.clone() {
-                if parts().next().is_some() && !parts().any(|(_, part)| takes(part, table, entry)) {
+            for entry in table.entries.iter().filter(|e| is_shared(e)) {
+                if parts().next().is_some() && !parts().any(|part| takes(part, table, entry)) {
                     let message = format!("`{}` counts for none of these {key}s", entry.key);
                     let mistake = Mistake::new(entry.key_span, message);
-                    let repeats = parts().any(|(_, part)| part.get("every").is_some());
+                    let repeats = parts().any(|part| part.get("every").is_some());
                     let why = match entry.key.as_str() {
                         "until" if !repeats => "none of them comes again: give `every`",
                         _ => "each of them says otherwise",
@@ -43,11 +42,7 @@ impl Build<'_> {
                     self.out.add(mistake.hint(why));
                 }
             }
-            all.extend(parts().map(|(span, part)| {
-                let taken = shared.clone().filter(|entry| takes(part, table, entry));
-                let entries = part.entries.iter().chain(taken).cloned().collect();
-                (Item { span, value: Toml::Table(Table { entries }) }, Some(bundle))
-            }));
+            all.extend(each_alone(table).map(|part| (part, Some(bundle))));
         }
         all
     }
@@ -84,6 +79,16 @@ impl Build<'_> {
         let mistake = Mistake::new(node.span, message).hint("name one of them, or write a time");
         self.out.add(mistake.note(format!("labels: {}", parts.join(", "))));
     }
+}
+
+/// What an entry with `each_of` stands for, each as an entry of its own.
+pub fn each_alone(whole: &Table) -> impl Iterator<Item = Item> {
+    whole.items(EACH_OF).iter().filter_map(move |item| {
+        let part = item.table()?;
+        let taken = whole.entries.iter().filter(|e| is_shared(e) && takes(part, whole, e));
+        let entries = part.entries.iter().chain(taken).cloned().collect();
+        Some(Item { span: item.span, value: Toml::Table(Table { entries }) })
+    })
 }
 
 /// Whether one of several takes a time that stands beside `each_of`.
