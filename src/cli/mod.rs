@@ -37,6 +37,7 @@ mod run;
 mod schema;
 mod serve;
 mod show;
+mod shrink;
 mod signals;
 mod status;
 mod sweep;
@@ -81,6 +82,8 @@ enum Command {
     When(when::WhenArguments),
     /// Show what hosts hold at a moment: records, names, groups, leases, queues.
     Show(show::ShowArguments),
+    /// Make a smaller scenario with the same failure, which needs no seed.
+    Shrink(shrink::ShrinkArguments),
     /// Find every mistake in scenario files; nothing runs.
     Check(check::CheckArguments),
     /// Show the expanded plan of a scenario; nothing runs.
@@ -130,6 +133,7 @@ pub fn main() -> ExitCode {
         Command::Diff(arguments) => diff::main(&arguments),
         Command::When(arguments) => when::main(&arguments),
         Command::Show(arguments) => show::main(&arguments),
+        Command::Shrink(arguments) => shrink::main(&arguments),
         Command::Check(arguments) => check::main(&arguments),
         Command::Explain(arguments) => explain::main(&arguments),
         Command::Measures(arguments) => measures::main(&arguments),

@@ -24,10 +24,10 @@ mod swarm;
 mod words;
 mod workloads;
 
-pub use several::each_alone;
 pub use build::{Build, ReadFile};
 pub use faults::made_label;
 pub(crate) use names::in_capitals;
+pub use several::each_alone;
 pub use steps::made_label as made_step_label;
 
 use super::diagnose::Mistakes;

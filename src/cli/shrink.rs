@@ -1,0 +1,146 @@
+//! `winstorm shrink`: a smaller scenario with the same failure.
+
+use super::exit::{Exit, fault, print, progress_bar};
+use super::failed::{CODES, ChosenFailure};
+use super::files::{Named, distinct};
+use crate::base::SimDuration;
+use crate::explore::{ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink, threads};
+use crate::report::{path_word, shell_line};
+use crate::scenario::parse_interval;
+use clap::{Args, value_parser};
+use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
+
+#[derive(Args, Debug)]
+#[command(after_help = CODES)]
+pub(super) struct ShrinkArguments {
+    #[command(flatten)]
+    chosen: ChosenFailure,
+    /// How long it may take; the smallest scenario found until then is the result.
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
+    budget: SimDuration,
+    /// Write the scenario into this file, and not to standard output.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Write every change that was tried into this file, with what came of it.
+    #[arg(long, value_name = "FILE")]
+    log: Option<PathBuf>,
+    /// How many runs at a time; as many as there are processors if not given.
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+}
+
+pub(super) fn main(arguments: &ShrinkArguments) -> Result<Exit, Exit> {
+    #[expect(clippy::disallowed_types, reason = "the budget is one of the wall clock")]
+    let began = std::time::Instant::now();
+    let failed = arguments.chosen.find()?;
+    prepare_files(arguments, &failed.plan.files)?;
+    let spent = || match failed.signals.received() {
+        Some(_) => 100,
+        None => (began.elapsed().as_nanos() * 100 / u128::from(arguments.budget.0)).min(100) as u32,
+    };
+    let (bar, mut lines) = (progress_bar(100, "{wide_bar} {pos} % of the budget"), Vec::new());
+    let mut log = |tried: &TriedChange| {
+        let seconds = began.elapsed().as_secs_f64();
+        let line = match &tried.outcome {
+            Ok(left) => format!("{seconds:5.1}s  kept     {}: {left}\n", tried.says),
+            Err(why) => format!("{seconds:5.1}s  refused  {}: {why}\n", tried.says),
+        };
+        bar.set_position(spent().into());
+        if tried.outcome.is_ok() {
+            bar.suspend(|| eprint!("{line}"));
+        }
+        lines.push(line);
+    };
+    let threads = arguments.jobs.map_or_else(threads, usize::from);
+    let options = ShrinkOptions { threads, spent: &spent, log: &mut log };
+    let shrunk = shrink(&failed.plan, &failed.result, &failed.failure, options);
+    bar.finish_and_clear();
+    if let Some(file) = &arguments.log {
+        fs::write(file, lines.concat()).map_err(cannot_write(file))?;
+    }
+    let shrunk =
+        shrunk.map_err(|error| failed.signals.received().unwrap_or_else(|| gives_up(&error)))?;
+    let text = placed(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
+    let seconds = began.elapsed().as_secs_f64();
+    eprintln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
+    eprintln!(
+        "  from    {}\n  to      {}, in {} lines",
+        shrunk.before,
+        shrunk.after,
+        text.lines().count()
+    );
+    eprintln!("  fails   as {} {}", shrunk.fingerprint, shrunk.seeds_in_words());
+    shrunk.passes.iter().for_each(|control| eprintln!("  passes  {control}"));
+    shrunk.remarks.iter().for_each(|remark| eprintln!("  note    {remark}"));
+    match &arguments.out {
+        None => print(&text)?,
+        Some(file) => {
+            fs::write(file, text).map_err(cannot_write(file))?;
+            eprintln!(
+                "  again   {}",
+                shell_line(&["winstorm".into(), "run".into(), path_word(file)])
+            );
+        }
+    }
+    Ok(failed.signals.received().unwrap_or(Exit::Success))
+}
+
+fn gives_up(error: &ShrinkError) -> Exit {
+    if let ShrinkError::NotRepeated(_) = error {
+        return fault(error);
+    }
+    eprintln!("{error}");
+    Exit::Failed
+}
+
+fn cannot_write(file: &Path) -> impl Fn(io::Error) -> Exit {
+    move |error| fault(&format_args!("cannot write {}: {error}", file.display()))
+}
+
+fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."))
+}
+
+/// Refuses to write over what is read, and makes the folders: before the budget is spent.
+fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Exit> {
+    let mut all = Vec::from_iter(read.iter().map(|file| Named::read("the scenario", file)));
+    for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
+        let Some(file) = file else { continue };
+        if file.is_dir() {
+            return Err(mistake!("{option} {} is a folder: name a file", file.display()));
+        }
+        fs::create_dir_all(folder_of(file)).map_err(cannot_write(file))?;
+        all.push(Named::written(option, file));
+    }
+    distinct(&all)
+}
+
+/// The text for a file at `out`, or in the working folder, from where it finds the files that it names. Those
+/// that only other files name are looked for beside a scenario, so they are copied there.
+fn placed(shrunk: &Shrunk, original: &Path, out: Option<&Path>) -> Result<String, Exit> {
+    let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
+    let text = shrunk.text(|file| {
+        included.retain(|other| other != file);
+        way_to(file, folder).unwrap_or_else(|_| file.to_path_buf()).display().to_string()
+    });
+    for file in included.iter().filter(|file| file.is_file()) {
+        let copy = folder.join(file.strip_prefix(folder_of(original)).unwrap_or(file));
+        if out.is_some() && !copy.exists() {
+            let copied = fs::create_dir_all(folder_of(&copy)).and_then(|()| fs::copy(file, &copy));
+            copied.map_err(cannot_write(&copy))?;
+            eprintln!("written: {}", copy.display());
+        } else if fs::read(file).ok() != fs::read(&copy).ok() {
+            eprintln!("note: the scenario needs a copy of {} beside it", file.display());
+        }
+    }
+    Ok(text)
+}
+
+/// The relative path from a folder to a file.
+fn way_to(file: &Path, folder: &Path) -> io::Result<PathBuf> {
+    let (file, folder) = (file.canonicalize()?, folder.canonicalize()?);
+    let shared = file.components().zip(folder.components()).take_while(|(a, b)| a == b).count();
+    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
+    Ok(up.chain(file.components().skip(shared)).collect())
+}

@@ -1,0 +1,189 @@
+//! Chance is replaced by what happened: faults, workloads and boots as they were drawn; ranges and odds that
+//! are drawn again and again by one value with which the failure stays.
+
+use super::candidate::{Candidate, Specimen};
+use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
+use super::cuts::hosts_of;
+use super::layout::inline;
+use super::times::{ends_of, exactly, grain_within, time_at, time_form};
+use crate::base::Stream;
+use crate::measure::definition::slug;
+use crate::scenario::document::override_value;
+use crate::scenario::grammar::Kind;
+use crate::scenario::{Boot, Choose, DrawnFault, WorkDeed, WorkloadRef};
+
+/// Most occurrences that are written out: with more it is their number that matters.
+const FAULTS_MAX: usize = 2000;
+/// Most hosts whose boots are written out.
+const BOOTS_MAX: usize = 12;
+/// Of a fault that an expectation names, so many of the last occurrences are tried as the one it means.
+const MEANT_MAX: usize = 4;
+const CERTAIN: &str = "100%";
+
+/// Every occurrence of a fault becomes an entry with its time, its length and its victims.
+pub(super) fn faults_as_drawn(best: &Specimen) -> Vec<Candidate> {
+    let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
+    let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
+    let happened = Vec::from_iter(happened);
+    let expected = best.scenario.get(EXPECT).map(inline).unwrap_or_default();
+    let candidate = |later: usize| {
+        let mut entries = Vec::from_iter(happened.iter().map(|drawn| fault_entry(best, drawn)));
+        for (index, fault) in best.plan.faults.iter().enumerate() {
+            let names = [format!("{}\"", fault.label), format!(".{}.", slug(&fault.label))];
+            let own = (0..happened.len()).filter(|&at| happened[at].fault.index() == index);
+            let before = own.clone().filter(|&at| happened[at].from <= best.broken_at).count();
+            let meant = own.clone().nth(before.saturating_sub(later + 1));
+            if let Some(at) = meant.filter(|_| names.iter().any(|name| expected.contains(name))) {
+                entries[at].set("label", ClauseForm::Text(fault.label.clone()));
+            }
+        }
+        let heal = best.scenario.get(SWARM).and_then(|swarm| time_at(swarm, "heal_at"));
+        Candidate::new("faults as they happened", move |scenario| {
+            scenario.set("fault", ClauseForm::List).parts.clone_from(&entries);
+            scenario.unset(if entries.is_empty() { &[SWARM, "fault"] } else { &[SWARM] });
+            // In a swarm the heal is a time, whichever faults there are.
+            scenario.change_all(&mut |it| {
+                if let (Some(heal), Kind::Moment, Some("heal")) = (heal, it.kind, it.text()) {
+                    it.form = time_form(heal);
+                }
+            });
+        })
+    };
+    (0..MEANT_MAX).filter(|_| happened.len() <= FAULTS_MAX).map(candidate).collect()
+}
+
+fn fault_entry(best: &Specimen, drawn: &DrawnFault) -> Clause {
+    let fault = &best.plan.faults[drawn.fault.index()];
+    let mut entry = best.scenario.below("fault")[drawn.fault.index()].clone();
+    entry.unset(&["label", "family", "between", "every", "until"]);
+    entry.set("at", time_form(drawn.from.0));
+    let lasts = drawn.until.map(|until| until.since(drawn.from));
+    if let Some(lasts) =
+        lasts.filter(|&it| fault.lasts.is_some() || Some(it) != fault.what.usual_length)
+    {
+        entry.set("lasts", time_form(lasts.0));
+    }
+    entry.parts.sort_by_key(|part| (part.key != "at", part.key != "lasts"));
+    let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.choose != Choose::All);
+    let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
+    if let Some(path) = victims.filter(|_| is_chosen) {
+        let names =
+            drawn.hosts.iter().map(|&host| ClauseForm::Text(best.plan.name_of(host).into()));
+        let victims = entry.at_mut(&path);
+        victims.parts = names.map(|name| Clause::new("", name, Kind::Hosts)).collect();
+        victims.form =
+            if drawn.hosts.len() == 1 { victims.parts.remove(0).form } else { ClauseForm::List };
+    }
+    entry
+}
+
+/// A workload becomes the steps that do what it did.
+pub(super) fn workloads_as_drawn(best: &Specimen) -> Vec<Candidate> {
+    let list = best.scenario.place_of("workload");
+    let workloads = best.plan.workloads.iter().enumerate().filter(|(_, it)| it.what.work.is_some());
+    let candidates = workloads.filter_map(|(index, workload)| {
+        let path = vec![list?, index];
+        let deeds = best.drawn.deeds_of(WorkloadRef(index as u32))?.to_vec();
+        Some(Candidate::new(format!("workload {} as it happened", workload.name), move |it| {
+            it.cut(&[&path]);
+            add_deeds(it, &deeds);
+        }))
+    });
+    candidates.collect()
+}
+
+fn add_deeds(scenario: &mut Clause, deeds: &[WorkDeed]) {
+    let end = time_at(scenario, "duration").unwrap_or_default();
+    for deed in deeds.iter().filter(|deed| deed.at.0 < end) {
+        let list = scenario.set(deed.list, ClauseForm::List);
+        let entry = format!("[{{ at = '{}', {} }}]", exactly(deed.at.0), deed.keys);
+        list.parts.extend(Clause::read("", &override_value(0, 0, &entry), list.kind).parts);
+    }
+    for list in scenario.parts.iter_mut().filter(|list| deeds.iter().any(|it| it.list == list.key))
+    {
+        list.parts.sort_by_cached_key(|entry| time_at(entry, "at"));
+    }
+}
+
+/// Hosts are switched on when they were; those that share an entry by steps.
+pub(super) fn boots_as_drawn(best: &Specimen) -> Vec<Candidate> {
+    let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
+    let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
+    let boots = boots.filter(|(host, _)| !is_fixed(host.boot));
+    let boots = Vec::from_iter(boots.map(|(host, at)| (host.name.clone(), at)));
+    if !(1..=BOOTS_MAX).contains(&boots.len()) {
+        return Vec::new();
+    }
+    let storms = best.plan.workloads.iter().enumerate().filter(|(_, it)| it.what.work.is_none());
+    let list = best.scenario.place_of("workload");
+    let storms = Vec::from_iter(storms.filter_map(|(index, _)| Some([list?, index])));
+    vec![Candidate::new("boots as they happened", move |scenario| {
+        let mut steps = Vec::new();
+        for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.parts) {
+            let names = hosts_of(entry);
+            for (name, at) in boots.iter().filter(|(name, _)| names.contains(name)) {
+                if names.len() == 1 {
+                    entry.set("boot", time_form(at.0)).kind = Kind::TimeRange;
+                } else {
+                    entry.set("boot", ClauseForm::Text("off".to_string()));
+                    steps.push(WorkDeed {
+                        at: *at,
+                        list: "step",
+                        keys: format!("boot = {name:?}"),
+                    });
+                }
+            }
+        }
+        scenario.cut(&storms);
+        add_deeds(scenario, &steps);
+    })]
+}
+
+/// What can stand in place of a value that is drawn from; nothing for any other.
+fn fixed_values(clause: &Clause) -> Vec<String> {
+    let text = clause.text().unwrap_or_default();
+    match (clause.kind, text.split_once("..")) {
+        (Kind::Range | Kind::TimeRange, Some(_)) => {
+            let (low, high) = ends_of(clause).unwrap_or_default();
+            let middle = low.midpoint(high);
+            [middle - middle % grain_within((high - low) / 2), low, high].map(exactly).into()
+        }
+        (Kind::SignedRange | Kind::Drift, Some((low, high))) => vec![low.into(), high.into()],
+        (Kind::Odds, _) if text != CERTAIN => vec![CERTAIN.into()],
+        _ => Vec::new(),
+    }
+}
+
+/// The ranges and odds of a scenario.
+pub(super) fn left_to_chance(scenario: &Clause) -> Vec<ClausePath> {
+    let paths = scenario.paths(|clause| !fixed_values(clause).is_empty());
+    paths.into_iter().filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
+}
+
+/// One range becomes its middle or one of its ends; odds become certainty.
+pub(super) fn fixed_ranges(best: &Specimen) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for path in left_to_chance(&best.scenario) {
+        for value in fixed_values(best.scenario.at(&path)) {
+            let says = format!("{} = {value}", best.scenario.name_of(&path));
+            let (path, form) = (path.clone(), ClauseForm::Text(value));
+            all.push(Candidate::new(says, move |it| it.at_mut(&path).form = form.clone()));
+        }
+    }
+    all
+}
+
+/// All ranges become one of their values, and some odds certainty: a race needs all of them to stand still.
+pub(super) fn fix_all(scenario: &mut Clause, stream: &mut Stream) {
+    for path in left_to_chance(scenario) {
+        let mut values = fixed_values(scenario.at(&path));
+        if let Some((low, high)) = ends_of(scenario.at(&path)) {
+            let mut any = || stream.between(0, high - low) >> stream.below(3);
+            let round = |more: u64| exactly(low + more - more % grain_within(more / 16));
+            values.extend([any(), any(), any()].map(round));
+        }
+        if let Some(value) = values.get(stream.below(values.len().max(2) as u64) as usize) {
+            scenario.at_mut(&path).form = ClauseForm::Text(value.clone());
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! A scenario as a tree to be cut: each value with its kind by the grammar, and with what the control has in
+//! its place.
+
+use crate::scenario::document::{Item, Table, Toml, write_value};
+use crate::scenario::grammar::Kind;
+use crate::scenario::language::{EACH_OF, SCENARIO};
+use crate::scenario::{Span, each_alone};
+
+/// The lists of what happens at a time.
+pub(super) const STORY: [&str; 2] = ["fault", "step"];
+/// The list of expectations, which are never changed.
+pub(super) const EXPECT: &str = "expect";
+/// What a swarm promises. It is never changed either, and goes when its faults are written out.
+pub(super) const SWARM: &str = "swarm";
+
+/// The way to a clause: its place among its siblings, on each level.
+pub(super) type ClausePath = Vec<usize>;
+
+/// A key with its value, an item of a list, or the whole scenario.
+#[derive(Clone)]
+pub(super) struct Clause {
+    /// Empty for an item.
+    pub key: String,
+    pub form: ClauseForm,
+    /// Of a list or table.
+    pub parts: Vec<Clause>,
+    /// Never `Either`: the one that it is.
+    pub kind: Kind,
+    /// Whether its table means nothing without it.
+    pub is_needed: bool,
+    /// Whether the control is without it.
+    pub is_suspect: bool,
+    /// Keys that only the control has, or has otherwise.
+    pub of_control: Vec<Clause>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum ClauseForm {
+    Text(String),
+    /// A number or a switch, as it is written.
+    Bare(String),
+    List,
+    Table,
+}
+
+impl Clause {
+    /// A sound document, with an entry of its own for each fault and step: in the order of the plan.
+    pub fn of_scenario(document: &Table) -> Clause {
+        let mut document = document.clone();
+        for list in document.entries.iter_mut().filter(|it| STORY.contains(&it.key.as_str())) {
+            let alone = |item: &Item| match item.keys().get(EACH_OF) {
+                Some(_) => each_alone(item.keys()).collect(),
+                None => vec![item.clone()],
+            };
+            list.node.value = Toml::List(list.node.items().iter().flat_map(alone).collect());
+        }
+        let whole = Item { span: Span::default(), value: Toml::Table(document) };
+        Clause::read("", &whole, Kind::Table(&SCENARIO))
+    }
+
+    pub fn new(key: &str, form: ClauseForm, kind: Kind) -> Clause {
+        let (key, parts, of_control) = (key.to_string(), Vec::new(), Vec::new());
+        Clause { key, form, parts, kind, is_needed: false, is_suspect: false, of_control }
+    }
+
+    pub fn read(key: &str, item: &Item, kind: Kind) -> Clause {
+        let kind = fitting(kind, item);
+        let (form, parts) = match &item.value {
+            Toml::Text(text) => (ClauseForm::Text(text.clone()), Vec::new()),
+            Toml::List(items) => {
+                let each = if let Kind::List(each) = kind { *each } else { kind };
+                (ClauseForm::List, items.iter().map(|it| Clause::read("", it, each)).collect())
+            }
+            Toml::Table(table) => {
+                let parts = table.entries.iter().map(|entry| {
+                    let (kind, is_needed) = kind_below(kind, &entry.key);
+                    Clause { is_needed, ..Clause::read(&entry.key, &entry.node, kind) }
+                });
+                (ClauseForm::Table, parts.collect())
+            }
+            _ => (ClauseForm::Bare(write_value(item)), Vec::new()),
+        };
+        Clause { parts, ..Clause::new(key, form, kind) }
+    }
+
+    pub fn text(&self) -> Option<&str> {
+        if let ClauseForm::Text(text) = &self.form { Some(text) } else { None }
+    }
+
+    pub fn place_of(&self, key: &str) -> Option<usize> {
+        self.parts.iter().position(|part| part.key == key)
+    }
+
+    pub fn get(&self, key: &str) -> Option<&Clause> {
+        self.parts.iter().find(|part| part.key == key)
+    }
+
+    pub fn get_mut(&mut self, key: &str) -> Option<&mut Clause> {
+        self.parts.iter_mut().find(|part| part.key == key)
+    }
+
+    /// The parts below a key; none if it is not there.
+    pub fn below(&self, key: &str) -> &[Clause] {
+        self.get(key).map_or(&[], |it| &it.parts)
+    }
+
+    /// Gives a key of a table a form; one that is not there comes last.
+    pub fn set(&mut self, key: &str, form: ClauseForm) -> &mut Clause {
+        let place = self.place_of(key).unwrap_or_else(|| {
+            self.parts.push(Clause::new(key, form.clone(), kind_below(self.kind, key).0));
+            self.parts.len() - 1
+        });
+        self.parts[place].form = form;
+        &mut self.parts[place]
+    }
+
+    pub fn unset(&mut self, keys: &[&str]) {
+        self.parts.retain(|part| !keys.contains(&part.key.as_str()));
+    }
+
+    pub fn at(&self, path: &[usize]) -> &Clause {
+        path.iter().fold(self, |clause, &place| &clause.parts[place])
+    }
+
+    pub fn at_mut(&mut self, path: &[usize]) -> &mut Clause {
+        path.iter().fold(self, |clause, &place| &mut clause.parts[place])
+    }
+
+    /// The ways to all clauses below it that are `wanted`, the outer ones first.
+    pub fn paths(&self, wanted: impl Fn(&Clause) -> bool) -> Vec<ClausePath> {
+        let (mut all, mut next) = (vec![ClausePath::new()], 0);
+        while let Some(path) = all.get(next).cloned() {
+            all.extend((0..self.at(&path).parts.len()).map(|at| [&path[..], &[at]].concat()));
+            next += 1;
+        }
+        all.into_iter().skip(1).filter(|path| wanted(self.at(path))).collect()
+    }
+
+    /// The key of the scenario that a way begins with.
+    pub fn section(&self, path: &[usize]) -> &str {
+        &self.parts[path[0]].key
+    }
+
+    /// A way as people read it: `host.desk.boot`, `fault.2.lasts`.
+    pub fn name_of(&self, path: &[usize]) -> String {
+        let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
+            "" => (path[level] + 1).to_string(),
+            key => key.to_string(),
+        });
+        Vec::from_iter(names).join(".")
+    }
+
+    /// Changes it and everything in it, also what only the control has.
+    pub fn change_all(&mut self, change: &mut impl FnMut(&mut Clause)) {
+        change(self);
+        self.parts.iter_mut().chain(&mut self.of_control).for_each(|it| it.change_all(change));
+    }
+
+    /// Takes clauses out, and with them whatever means nothing without them. Returns whether it does itself.
+    pub fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
+        let (mut place, mut is_void) = (0, false);
+        self.parts.retain_mut(|part| {
+            let inner = paths.iter().filter_map(|path| path.as_ref().strip_prefix(&[place]));
+            let inner: Vec<&[usize]> = inner.collect();
+            let goes = inner.contains(&&[][..]) || !inner.is_empty() && part.cut(&inner);
+            is_void |= goes && part.is_needed;
+            place += 1;
+            !goes
+        });
+        // A table of settings still installs its service when it is empty.
+        is_void || self.parts.is_empty() && !matches!(self.kind, Kind::Table(_))
+    }
+
+    /// Marks in what it differs from the scenario that is to be its control.
+    pub fn contrast(&mut self, control: &Clause) {
+        if self.form == ClauseForm::List {
+            return self.parts.iter_mut().zip(&control.parts).for_each(|(a, b)| a.contrast(b));
+        }
+        let has_tables = |it: &Clause| it.parts.iter().all(|it| it.form == ClauseForm::Table);
+        for part in &mut self.parts {
+            let other = control.get(&part.key).filter(|other| other.form == part.form);
+            let is_pair = |it: &Clause| it.parts.len() == part.parts.len() && has_tables(it);
+            match other {
+                Some(other) if other.says_the_same(part) => {}
+                Some(it) if it.form == ClauseForm::Table || is_pair(it) => part.contrast(it),
+                _ => part.is_suspect = true,
+            }
+        }
+        let differs = |it: &&Clause| self.get(&it.key).is_none_or(|own| own.is_suspect);
+        self.of_control = control.parts.iter().filter(differs).cloned().collect();
+    }
+
+    /// The scenario without what is suspect.
+    pub fn control(&self) -> Clause {
+        let mut control = self.clone();
+        control.change_all(&mut |clause| {
+            for other in std::mem::take(&mut clause.of_control) {
+                match clause.get_mut(&other.key) {
+                    Some(own) => *own = other,
+                    None => clause.parts.push(other),
+                }
+            }
+            clause.parts.retain(|part| !part.is_suspect);
+        });
+        control
+    }
+
+    pub fn says_the_same(&self, other: &Clause) -> bool {
+        (&self.key, &self.form, self.parts.len()) == (&other.key, &other.form, other.parts.len())
+            && self.parts.iter().zip(&other.parts).all(|(a, b)| a.says_the_same(b))
+    }
+}
+
+/// Of several kinds the first that has the shape of the value.
+fn fitting(kind: Kind, item: &Item) -> Kind {
+    let Kind::Either(kinds) = kind else { return kind };
+    let fits = |kind: &Kind| match (kind, &item.value) {
+        (Kind::Table(_) | Kind::Named(..), value) => matches!(value, Toml::Table(_)),
+        (Kind::List(_), value) => matches!(value, Toml::List(_)),
+        (Kind::Switch, value) => matches!(value, Toml::Switch(_)),
+        (Kind::Word(words), _) => item.text().is_some_and(|text| words.contains(&text)),
+        (Kind::Hosts | Kind::Refs(_), Toml::List(_)) => true,
+        (_, value) => !matches!(value, Toml::List(_) | Toml::Table(_)),
+    };
+    kinds.iter().map(|kind| fitting(*kind, item)).find(fits).unwrap_or(Kind::Any)
+}
+
+/// The kind of a key in a table, and whether the table needs it.
+fn kind_below(table: Kind, name: &str) -> (Kind, bool) {
+    match table {
+        Kind::Named(_, each) => (*each, false),
+        Kind::Table(spec) => spec.find(name).map_or((Kind::Any, false), |key| {
+            let mut chosen = spec.choices.iter().flat_map(|choice| (choice.keys)());
+            (key.kind, key.required || chosen.any(|key| key.name == name))
+        }),
+        _ => (Kind::Any, false),
+    }
+}

@@ -1,0 +1,231 @@
+//! What is tried when. First the scenario is made small, with whichever seed shows the failure; then it is made
+//! to fail with every seed; then it is tidied as far as it goes on doing so.
+
+use super::candidate::{Demand, Specimen};
+use super::chance::{
+    boots_as_drawn, faults_as_drawn, fixed_ranges, left_to_chance, workloads_as_drawn,
+};
+use super::clause::ClauseForm;
+use super::cuts::{
+    fewer_hosts, fewer_keys, fewer_onlookers, fewer_subnets, fewer_tables, fewer_workloads,
+    less_story, much_less_story, shorter_texts,
+};
+use super::layout::COLUMNS_MAX;
+use super::original::{controls_of, original};
+use super::outcome::{ScenarioSize, ShrinkError, Shrunk, TriedChange};
+use super::search::{PANEL, Reduction, Shrinker};
+use super::times::{earlier_ends, rounder_times, shorter_pauses};
+use super::trial::{ControlRun, OTHER_SEEDS, Trial};
+use crate::explore::pool::in_order;
+use crate::measure::{ExpectationResult, RunResult};
+use crate::scenario::Plan;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Up to which share of the budget, in percent, each part of the work may go on. What is cheap and sure to pay
+/// may take nearly all.
+const SMALL_UNTIL: u32 = 60;
+const STEADY_UNTIL: u32 = 80;
+const TIDY_UNTIL: u32 = 95;
+const ALL: u32 = 100;
+/// Tries of a candidate, where the first was in vain.
+const SOME_TRIES: u64 = 8;
+const MANY_TRIES: u64 = 64;
+/// With more faults than this a scenario is not understood at a glance, and worth more effort.
+const FEW_FAULTS: usize = 3;
+/// Variants among which one is looked for that fails with every seed.
+const VARIANTS: u64 = 600;
+/// The seeds with which the result is tried in the end. The search uses none of them.
+const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
+
+const TIME: &[Reduction] = &[fewer_onlookers, earlier_ends, shorter_pauses];
+const WORLD: &[Reduction] = &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables];
+const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts];
+
+/// How to shrink.
+pub struct ShrinkOptions<'a> {
+    /// How many candidates are tried at a time.
+    pub threads: usize,
+    /// How much of the budget is spent, in percent. It is asked often, also in the middle of runs.
+    pub spent: &'a (dyn Fn() -> u32 + Sync),
+    /// Is told of every candidate.
+    pub log: &'a mut dyn FnMut(&TriedChange),
+}
+
+/// Looks for a smaller scenario with the same failure. `result` names the file that `plan` was loaded from, and
+/// the overrides.
+///
+/// # Errors
+/// There is none, or none was found in time.
+pub fn shrink(
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    failure: &ExpectationResult,
+    options: ShrinkOptions<'_>,
+) -> Result<Shrunk, ShrinkError> {
+    let ShrinkOptions { threads, spent, log } = options;
+    let (file, notes, controls) = (Path::new(&result.scenario), &plan.notes, Vec::new());
+    let mut trial = Trial { file, notes, controls, spent, stop_at: TIDY_UNTIL, runs: 0.into() };
+    let mut first = original(&trial, plan, result, failure)?;
+    trial.controls = controls_of(&trial, &mut first, &result.overrides)?;
+    if trial.controls.is_empty() && first.demand == Demand::Enough {
+        return Err(ShrinkError::NothingHappens(failure.title()));
+    }
+    let in_vain = Default::default();
+    let mut search =
+        Shrinker { trial, best: first.clone(), threads, log, in_vain, is_cut_short: false };
+    search.reduce(&[fewer_onlookers, earlier_ends], 1);
+    let (world, details) = match search.trial.controls.contains(&ControlRun::OtherSeed) {
+        true => {
+            make_world_small(&mut search);
+            (&[][..], &[][..])
+        }
+        false => (WORLD, DETAILS),
+    };
+    let coarse = [&[much_less_story as Reduction], TIME, world, &[less_story]].concat();
+    make_small(&mut search, &coarse);
+    make_steady(&mut search, &first, details);
+    make_tidy(&mut search, &[details, &coarse].concat());
+    match search.best.scenario.says_the_same(&first.scenario) {
+        true if search.is_cut_short => Err(ShrinkError::NoTime),
+        true => Err(ShrinkError::Smallest(failure.title())),
+        false => Ok(finish(search, &first)),
+    }
+}
+
+/// Where bad luck is all that is wrong, the world shrinks while there still is luck, and better luck passes.
+/// Afterwards only the story may change.
+fn make_world_small(search: &mut Shrinker<'_>) {
+    search.trial.stop_at = SMALL_UNTIL;
+    for tries in [1, SOME_TRIES] {
+        search.reduce(&[&[earlier_ends as Reduction, less_story], WORLD, DETAILS].concat(), tries);
+    }
+    search.trial.controls.retain(|control| *control != ControlRun::OtherSeed);
+}
+
+/// What happened with this seed may be a long way to a failure that has a short one. If many faults are left,
+/// other seeds are asked for a shorter way while the faults are still drawn.
+fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
+    let (drawn, faults) = (search.best.clone(), |it: &Specimen| it.drawn.faults.len());
+    search.trial.stop_at = TIDY_UNTIL;
+    write_out(search, coarse, 1);
+    search.trial.stop_at = SMALL_UNTIL;
+    if faults(&search.best) <= 2 * FEW_FAULTS {
+        write_out(search, coarse, SOME_TRIES);
+    }
+    if faults(&search.best) > FEW_FAULTS && !search.trial.is_over() {
+        let first = search.turn_to(drawn, "once more from the beginning, with other seeds");
+        search.trial.stop_at = (search.trial.spent)().midpoint(SMALL_UNTIL);
+        search.reduce(coarse, 1);
+        search.reduce(TIME, MANY_TRIES);
+        search.trial.stop_at = SMALL_UNTIL;
+        write_out(search, coarse, 1);
+        if faults(&first) <= faults(&search.best) {
+            search.turn_to(first, "back to the first way, which is no longer");
+        }
+        write_out(search, coarse, SOME_TRIES);
+    }
+    if faults(&search.best) > FEW_FAULTS {
+        search.reduce(&[less_story, earlier_ends, shorter_pauses], MANY_TRIES);
+    }
+}
+
+/// Writes faults out at once, and workloads when few hosts and little time are left of them.
+fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
+    search.reduce_once(faults_as_drawn, tries * SOME_TRIES);
+    search.reduce(coarse, tries);
+    while search.reduce_once(workloads_as_drawn, tries) {
+        search.reduce(coarse, 1);
+    }
+}
+
+fn make_steady(search: &mut Shrinker<'_>, first: &Specimen, details: &[Reduction]) {
+    search.trial.stop_at = TIDY_UNTIL;
+    search.hold_steady();
+    // Fewer keys are fewer ranges to get right. What is a matter of luck anyway may become a little rarer.
+    let steadiness = search.best.steadiness;
+    search.venture(details, if steadiness == PANEL { PANEL } else { steadiness / 3 });
+    search.trial.stop_at = STEADY_UNTIL;
+    search.make_steadier(VARIANTS);
+    search.trial.stop_at = TIDY_UNTIL;
+    search.make_longer(first.plan.duration.0);
+}
+
+fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
+    search.venture(&[rounder_times], search.best.steadiness);
+    for tries in [1, SOME_TRIES] {
+        search.reduce(all, tries);
+        search.reduce(&[fixed_ranges, boots_as_drawn], tries);
+        search.reduce(&[rounder_times, earlier_ends], 1);
+    }
+}
+
+/// Tries the best with fresh seeds, and gives it a seed of its own only if it needs one.
+fn finish(search: Shrinker<'_>, first: &Specimen) -> Shrunk {
+    let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
+    trial.stop_at = ALL;
+    let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
+    let best = unseeded.filter(|it| trial.check_controls(it, &best).is_ok()).unwrap_or(best);
+    let mut scenario = best.scenario.clone();
+    if best.seed != best.plan.seed {
+        scenario.set("seed", ClauseForm::Bare(best.seed.to_string()));
+    }
+    // The story that the old title told is gone.
+    let tells =
+        best.demand == Demand::Rule && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
+    let title = if tells { &best.found } else { &best.fingerprint.broken };
+    scenario.set("title", ClauseForm::Text(title.clone()));
+    let mut seeds = (0, 0);
+    let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
+    in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
+        seeds = (seeds.0 + u64::from(fails == Ok(true)), seeds.1 + 1);
+    });
+    Shrunk {
+        remarks: remarks(&trial, first, &best, is_cut_short),
+        before: ScenarioSize::of(first),
+        after: ScenarioSize::of(&best),
+        passes: trial.controls.iter().map(ControlRun::in_words).collect(),
+        runs: trial.runs.load(Ordering::Relaxed),
+        files: best.plan.files.iter().skip(1).cloned().collect(),
+        origin: (trial.file.to_path_buf(), first.seed),
+        fingerprint: best.fingerprint,
+        seeds,
+        scenario,
+    }
+}
+
+fn remarks(
+    trial: &Trial<'_>,
+    first: &Specimen,
+    best: &Specimen,
+    is_cut_short: bool,
+) -> Vec<String> {
+    let mut all = Vec::new();
+    if is_cut_short {
+        all.push("the budget did not let everything be tried: a larger one may get further".into());
+    }
+    if best.fingerprint != first.fingerprint {
+        all.push(format!(
+            "the original was {}: its phase came from faults that are not needed",
+            first.fingerprint
+        ));
+    }
+    if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
+        all.push(format!(
+            "the original fails with every seed from 1 to {OTHER_SEEDS}: this is no bad luck"
+        ));
+    }
+    if trial.controls.is_empty() && best.demand != Demand::Rule {
+        all.push(
+            "nothing is known that makes it pass: see that it still fails for your reason".into(),
+        );
+    }
+    let ranges = left_to_chance(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
+    let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));
+    let drawn = Vec::from_iter(workloads.chain(ranges));
+    if !drawn.is_empty() {
+        all.push(format!("still drawn: {}", drawn.join(", ")));
+    }
+    all
+}

@@ -1,0 +1,213 @@
+//! Less of everything: expectations, faults and steps, hosts, subnets, keys. Much goes at once where it can:
+//! all, then halves, then quarters, as in delta debugging (Zeller and Hildebrandt 2002).
+
+use super::candidate::{Candidate, Demand, Specimen};
+use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY, SWARM};
+use super::layout::inline;
+use super::times::story_of;
+use crate::scenario::expand::expand;
+use crate::scenario::grammar::Kind;
+use std::collections::BTreeSet;
+
+/// A list is cut into no more pieces than this: of thousands that are needed, one less is no gain.
+const PIECES_MAX: usize = 128;
+
+/// The whole of a list, its halves, its quarters, and so on.
+fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
+    let sizes =
+        std::iter::successors(Some(all.len()), |&size| (size > 1).then(|| size.div_ceil(2)));
+    let sizes = sizes.filter(|&size| size > 0 && all.len() / size <= PIECES_MAX);
+    sizes.flat_map(|size| all.chunks(size).map(<[T]>::to_vec)).collect()
+}
+
+fn without_some(first: &str, count: usize) -> String {
+    match count {
+        1 => format!("without {first}"),
+        _ => format!("without {first} and {} more", count - 1),
+    }
+}
+
+fn without(scenario: &Clause, paths: Vec<ClausePath>) -> Candidate {
+    let first = match (scenario.at(&paths[0]), &paths[0][..]) {
+        (item, [list @ .., _]) if item.key.is_empty() => {
+            format!("{} {}", scenario.name_of(list), inline(item))
+        }
+        (_, path) => scenario.name_of(path),
+    };
+    Candidate::new(without_some(&first, paths.len()), move |it| _ = it.cut(&paths))
+}
+
+fn without_pieces(scenario: &Clause, paths: &[ClausePath]) -> Vec<Candidate> {
+    pieces(paths).into_iter().map(|piece| without(scenario, piece)).collect()
+}
+
+fn entries_of(scenario: &Clause, key: &str) -> Vec<ClausePath> {
+    let each = |list| (0..scenario.below(key).len()).map(move |at| vec![list, at]);
+    scenario.place_of(key).into_iter().flat_map(each).collect()
+}
+
+/// Without what only judges or measures something else.
+pub(super) fn fewer_onlookers(best: &Specimen) -> Vec<Candidate> {
+    let mut paths = entries_of(&best.scenario, EXPECT);
+    paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.broken);
+    paths.extend(entries_of(&best.scenario, "probe"));
+    without_pieces(&best.scenario, &paths)
+}
+
+pub(super) fn fewer_workloads(best: &Specimen) -> Vec<Candidate> {
+    without_pieces(&best.scenario, &entries_of(&best.scenario, "workload"))
+}
+
+pub(super) fn less_story(best: &Specimen) -> Vec<Candidate> {
+    without_pieces(&best.scenario, &story_of(&best.scenario))
+}
+
+/// The largest pieces only: single entries are tried when runs have become cheap.
+pub(super) fn much_less_story(best: &Specimen) -> Vec<Candidate> {
+    const WHOLE_HALVES_AND_QUARTERS: usize = 1 + 2 + 4;
+    less_story(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
+}
+
+/// The last go first, so that the others keep their addresses.
+pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
+    let names = Vec::from_iter(best.scenario.below("host").iter().flat_map(hosts_of).rev());
+    let candidate = |piece: Vec<String>| {
+        let says = without_some(&format!("host {}", piece[0]), piece.len());
+        let gone = BTreeSet::from_iter(piece);
+        Candidate::new(says, move |scenario| remove_hosts(scenario, &gone))
+    };
+    pieces(&names).into_iter().skip(1).map(candidate).collect()
+}
+
+fn names_in(template: &str) -> Vec<String> {
+    expand(template).into_iter().flatten().map(|made| made.name).collect()
+}
+
+/// The hosts that an entry stands for.
+pub(super) fn hosts_of(entry: &Clause) -> Vec<String> {
+    let count = entry.get("count").and_then(|count| inline(count).parse().ok());
+    names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
+}
+
+fn can_name_hosts(clause: &Clause) -> bool {
+    matches!(clause.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
+}
+
+fn remove_hosts(scenario: &mut Clause, gone: &BTreeSet<String>) {
+    // Words may stand before a name: `one of desk-{1..9}`.
+    let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
+    let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
+    if let Some(hosts) = scenario.get_mut("host") {
+        hosts.parts.retain_mut(|entry| {
+            let names = left(hosts_of(entry));
+            entry.key = template_of(&entry.key, &names, inline(entry).contains("{n}"));
+            entry.unset(&["count"]);
+            !names.is_empty()
+        });
+    }
+    let is_gone = |it: &Clause| {
+        can_name_hosts(it) && it.text().is_some_and(|text| left(names_in(text)).is_empty())
+    };
+    scenario.change_all(&mut |clause| {
+        if let Some(text) = clause.text().filter(|_| can_name_hosts(clause)) {
+            clause.form = ClauseForm::Text(template_of(text, &left(names_in(text)), false));
+        } else if clause.form == ClauseForm::List && !clause.parts.iter().all(is_gone) {
+            clause.parts.retain(|item| !is_gone(item));
+        }
+    });
+    // An expectation without its hosts would be one of everybody: it is left to be refused.
+    let mut dangling = scenario.paths(is_gone);
+    dangling.retain(|path| scenario.section(path) != EXPECT);
+    scenario.cut(&dangling);
+}
+
+/// A template for some of the names of another. One name keeps its braces if its number is used.
+fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
+    let braces = template.split_once('{').zip(template.rsplit_once('}'));
+    let Some(((before, _), (_, after))) = braces else { return template.to_string() };
+    let words = Vec::from_iter(names.iter().map(|it| &it[before.len()..it.len() - after.len()]));
+    let with = |inner: String| format!("{before}{{{inner}}}{after}");
+    match words[..] {
+        _ if names.is_empty() || names == names_in(template) => template.to_string(),
+        [_] if !uses_number => names[0].clone(),
+        [first, .., last] if names == names_in(&with(format!("{first}..{last}"))) => {
+            with(format!("{first}..{last}"))
+        }
+        _ => with(words.join(",")),
+    }
+}
+
+/// The hosts of a subnet move to the first of the others.
+pub(super) fn fewer_subnets(best: &Specimen) -> Vec<Candidate> {
+    let subnets = best.scenario.below("subnet");
+    let candidate = |path: ClausePath| {
+        let from = subnets[path[1]].key.clone();
+        let to = subnets.iter().find(|other| other.key != from)?.key.clone();
+        Some(Candidate::new(format!("without subnet {from}, its hosts on {to}"), move |it| {
+            let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.parts);
+            let there =
+                hosts.filter_map(|it| it.get_mut("on")).filter(|it| it.text() == Some(&from));
+            there.for_each(|on| on.form = ClauseForm::Text(to.clone()));
+            it.cut(&[&path]);
+        }))
+    };
+    entries_of(&best.scenario, "subnet").into_iter().rev().filter_map(candidate).collect()
+}
+
+/// Without one of the tables: a service, a link.
+pub(super) fn fewer_tables(best: &Specimen) -> Vec<Candidate> {
+    without_each(best, |clause| clause.form == ClauseForm::Table)
+}
+
+/// Without one key, which has its default then, or one item of a list.
+pub(super) fn fewer_keys(best: &Specimen) -> Vec<Candidate> {
+    without_each(best, |clause| clause.form != ClauseForm::Table)
+}
+
+fn without_each(best: &Specimen, wanted: fn(&Clause) -> bool) -> Vec<Candidate> {
+    let scenario = &best.scenario;
+    let may_go = |path: &ClausePath| match (scenario.section(path), &*scenario.at(path).key) {
+        // The program has one code page for all its threads.
+        (EXPECT | SWARM | "code_page", _) => false,
+        (section, _) if path.len() <= 2 && (section == "host" || STORY.contains(&section)) => false,
+        ("host", "count") | ("fault", "at" | "family") => false,
+        ("fault" | "workload", "lasts" | "until") => best.demand == Demand::Rule,
+        _ => true,
+    };
+    let paths = scenario.paths(|it| !it.is_needed && wanted(it));
+    paths.into_iter().filter(may_go).map(|path| without(scenario, vec![path])).collect()
+}
+
+/// Without lines of a text that has several.
+pub(super) fn shorter_texts(best: &Specimen) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));
+    for path in paths.into_iter().filter(|path| best.scenario.section(path) != EXPECT) {
+        let text = best.scenario.at(&path).text().unwrap_or_default();
+        for piece in pieces(&Vec::from_iter(0..text.lines().count())).into_iter().skip(1) {
+            let lines = text.split_inclusive('\n').enumerate();
+            let lines = lines.filter(|(number, _)| piece.binary_search(number).is_err());
+            let rest = ClauseForm::Text(lines.map(|(_, line)| line).collect());
+            let first = format!("line {} of {}", piece[0] + 1, best.scenario.name_of(&path));
+            let (says, path) = (without_some(&first, piece.len()), path.clone());
+            all.push(Candidate::new(says, move |it| it.at_mut(&path).form = rest.clone()));
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_template_stands_for_the_names_that_are_left() {
+        let of =
+            |template, names, uses_number| template_of(template, &names_in(names), uses_number);
+        assert_eq!(of("pc-{01..20}", "pc-{03,04,05}", false), "pc-{03..05}");
+        assert_eq!(of("pc-{1..20}", "pc-{3,7}", false), "pc-{3,7}");
+        assert_eq!(of("pc-{1..20}", "pc-3", false), "pc-3");
+        assert_eq!(of("pc-{1..20}", "pc-3", true), "pc-{3}");
+        assert_eq!(of("{n,s}-{1..2}x", "{n,s}-2x", false), "{n-2,s-2}x");
+    }
+}

@@ -1,0 +1,76 @@
+//! Loading a scenario from which something was cut. What referred to that is found by the loader, which knows
+//! every protocol: whatever it complains of goes too.
+
+use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
+use super::layout::toml_of;
+use crate::measure::Note;
+use crate::scenario::document::{self, Item, Toml};
+use crate::scenario::{Mistakes, Plan, Span, load_text};
+use std::path::Path;
+
+/// How often mending may bring new mistakes to light.
+const ROUNDS_MAX: usize = 12;
+
+/// The plan of a scenario that stands in place of `file`, which is cut until it has no mistakes, and no notes
+/// but those `known`.
+///
+/// # Errors
+/// A mistake that cannot be cut out.
+pub(super) fn mended(scenario: &mut Clause, file: &Path, known: &[Note]) -> Result<Plan, String> {
+    let expected = scenario.below(EXPECT).len();
+    let mut why = String::new();
+    for _ in 0..ROUNDS_MAX {
+        let text = toml_of(scenario);
+        let loaded = load_text(file, text.clone(), &[], &[]).map(|sweep| sweep.plan);
+        let offsets: Vec<u32> = match &loaded {
+            Ok(plan) => {
+                let is_new = |note: &&Note| known.iter().all(|it| it.message != note.message);
+                let own = plan.notes.iter().filter(|note| Path::new(&note.file) == file);
+                own.filter(is_new).map(|note| offset_of(note, &text)).collect()
+            }
+            Err(mistakes) => {
+                why = mistakes.sorted().first().map_or(why, |first| first.message.clone());
+                mistakes.sorted().iter().map(|mistake| mistake.span.start).collect()
+            }
+        };
+        let paths = to_cut(scenario, &text, &offsets);
+        if paths.is_empty() {
+            return loaded.map_err(|_| why);
+        }
+        if scenario.cut(&paths) || scenario.below(EXPECT).len() < expected {
+            break;
+        }
+    }
+    Err(why)
+}
+
+/// The clauses at these bytes of the text, but for those that are never changed.
+fn to_cut(scenario: &Clause, text: &str, offsets: &[u32]) -> Vec<ClausePath> {
+    if offsets.is_empty() {
+        return Vec::new();
+    }
+    let value = Toml::Table(document::parse(text, &mut Mistakes::default()));
+    let whole = Item { span: Span::default(), value };
+    let paths = offsets.iter().filter_map(|&offset| innermost(scenario, &whole, offset));
+    paths.filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
+}
+
+fn innermost(clause: &Clause, item: &Item, offset: u32) -> Option<ClausePath> {
+    let has = |span: Span| (span.start..span.end).contains(&offset);
+    clause.parts.iter().enumerate().find_map(|(place, part)| {
+        let inner = match clause.form {
+            ClauseForm::List => item.items().get(place)?,
+            _ => item.keys().get(&part.key)?,
+        };
+        let is_here = has(inner.span) || item.keys().key_span(&part.key).is_some_and(has);
+        let rest = innermost(part, inner, offset).or(is_here.then(Vec::new))?;
+        Some([vec![place], rest].concat())
+    })
+}
+
+fn offset_of(note: &Note, text: &str) -> u32 {
+    let lines = text.split_inclusive('\n').take(note.line.saturating_sub(1) as usize);
+    let start: usize = lines.map(str::len).sum();
+    let before = text[start..].chars().take(note.column.saturating_sub(1) as usize);
+    (start + before.map(char::len_utf8).sum::<usize>()) as u32
+}

@@ -1,0 +1,135 @@
+//! What shrinking begins with: the scenario with all that is set baked in, and the controls that it passes.
+
+use super::candidate::{Demand, Specimen};
+use super::clause::Clause;
+use super::outcome::ShrinkError;
+use super::trial::{ControlRun, Rejection, Trial};
+use crate::base::{SimDuration, SimTime};
+use crate::explore::fingerprint::Fingerprint;
+use crate::measure::{ExpectationResult, RunResult};
+use crate::scenario::grammar::Kind;
+use crate::scenario::language::{FAULT, STEP, WORKLOAD};
+use crate::scenario::{DrawnStory, ExpectKind, How, Plan, SMALL, load_sweep};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The key behind which every protocol keeps the mistakes that can be planted into it.
+const PLANTED: &str = "planted";
+/// A goal that is only late gets so many times its deadline on top, and at least so long.
+const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
+
+impl From<Rejection> for ShrinkError {
+    fn from(rejection: Rejection) -> ShrinkError {
+        match rejection {
+            Rejection::Stopped => ShrinkError::NoTime,
+            other => ShrinkError::NotRepeated(other.to_string()),
+        }
+    }
+}
+
+/// The file with these overrides, and without what speaks of other runs than this one.
+fn baked(file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
+    let loaded =
+        load_sweep(file, overrides, &[]).map_err(|all| Rejection::Unsound(all.to_string()))?;
+    let mut scenario = Clause::of_scenario(loaded.document());
+    scenario.unset(&["seed", "small", "kb"]);
+    scenario.change_all(&mut |clause| {
+        if matches!(clause.kind, Kind::Table(it) if [FAULT.what, STEP.what, WORKLOAD.what].contains(&it.what)) {
+            clause.unset(&["background"]);
+        }
+    });
+    Ok(scenario)
+}
+
+/// The run that failed, made again from a text of its own.
+pub(super) fn original(
+    trial: &Trial<'_>,
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    failure: &ExpectationResult,
+) -> Result<Specimen, Rejection> {
+    let mut scenario = baked(trial.file, &result.overrides)?;
+    let rewritten = Arc::new(trial.load(&mut scenario)?);
+    let wanted = Specimen {
+        scenario,
+        plan: plan.clone(),
+        seed: result.seed,
+        drawn: DrawnStory::default(),
+        fingerprint: Fingerprint::of(plan, result, failure),
+        faults_due: result.faults.len(),
+        broken_at: SimTime::ZERO,
+        found: String::new(),
+        is_first: false,
+        demand: demand_of(plan, failure),
+        steadiness: 0,
+    };
+    trial.reproduce(&wanted.scenario, &rewritten, wanted.seed, &wanted)
+}
+
+fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
+    let expect = plan.expects.iter().find(|expect| expect.title() == failure.title());
+    match expect.map(|expect| (&expect.kind, &expect.condition.how)) {
+        None => Demand::Rule,
+        Some((ExpectKind::Reach(_), _)) => Demand::Enough,
+        Some((ExpectKind::Always(_), How::Measure(it))) if it.limit.at_most.is_none() => {
+            Demand::Enough
+        }
+        Some(_) => Demand::Expectation,
+    }
+}
+
+/// The scenario with something marked as suspect, and what that is: planted mistakes, each override, all.
+fn suspects(
+    scenario: &Clause,
+    file: &Path,
+    overrides: &[String],
+) -> impl Iterator<Item = (String, Clause)> {
+    let mut planted = scenario.clone();
+    planted.change_all(&mut |clause| clause.is_suspect = clause.key == PLANTED);
+    let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
+    let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
+    choices.extend((sets.len() > 1).then_some(sets));
+    let overridden = choices.into_iter().filter_map(move |left_out| {
+        let rest = Vec::from_iter(overrides.iter().filter(|set| !left_out.contains(set)).cloned());
+        let mut marked = scenario.clone();
+        marked.contrast(&baked(file, &rest).ok()?);
+        // A control that kept its whole story, or its length, would not shrink along.
+        marked.of_control.retain(|it| scenario.get(&it.key).is_none());
+        marked.parts.iter_mut().filter(|it| it.is_needed).for_each(|it| it.is_suspect = false);
+        Some((format!("--set {}", left_out.join(" --set ")), marked))
+    });
+    let all = std::iter::once((format!("`{PLANTED}`"), planted)).chain(overridden);
+    all.filter(|(_, marked)| !marked.control().says_the_same(marked))
+}
+
+/// The controls that the original passes; it is marked for the one that needs that.
+pub(super) fn controls_of(
+    trial: &Trial<'_>,
+    it: &mut Specimen,
+    overrides: &[String],
+) -> Result<Vec<ControlRun>, Rejection> {
+    let mut controls = Vec::new();
+    for (what, scenario) in suspects(&it.scenario.clone(), trial.file, overrides) {
+        let (marked, control) = (Specimen { scenario, ..it.clone() }, ControlRun::Without(what));
+        if trial.passes(&marked, &control)? {
+            (*it, controls) = (marked, vec![control]);
+            break;
+        }
+    }
+    // No way of breaking a rule is trivial.
+    if it.demand == Demand::Rule {
+        return Ok(controls);
+    }
+    let mut others = Vec::from_iter((!it.drawn.faults.is_empty()).then_some(ControlRun::NoFaults));
+    if controls.is_empty() {
+        let expect = it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.broken);
+        if let Some(ExpectKind::Goal { within, .. }) = expect.map(|expect| &expect.kind) {
+            others.push(ControlRun::MoreTime((within.0 * MORE_TIME.0).max(MORE_TIME.1.0)));
+        }
+        others.push(ControlRun::OtherSeed);
+    }
+    for control in others {
+        controls.extend(trial.passes(it, &control)?.then_some(control));
+    }
+    Ok(controls)
+}

@@ -1,0 +1,205 @@
+//! The search: candidates are tried in their order, and the first that still fails is kept.
+//!
+//! Threads only try ahead. What comes out does not depend on their number, unless the budget ends first.
+
+use super::candidate::{Candidate, Specimen};
+use super::chance::{boots_as_drawn, fix_all};
+use super::outcome::{ScenarioSize, TriedChange};
+use super::times::{ending_at, shift};
+use super::trial::{Rejection, Trial};
+use crate::base::Streams;
+use crate::explore::pool::in_order;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Seeds 1 to this are the panel, by which the search sees how much a failure depends on the seed.
+pub(super) const PANEL: u64 = 24;
+
+/// The candidates of one sort.
+pub(super) type Reduction = fn(&Specimen) -> Vec<Candidate>;
+
+pub(super) struct Shrinker<'a> {
+    pub trial: Trial<'a>,
+    /// The smallest so far.
+    pub best: Specimen,
+    pub threads: usize,
+    pub log: &'a mut dyn FnMut(&TriedChange),
+    /// What has been tried on the best in vain: the words of a candidate, its place, and how many tries.
+    pub in_vain: BTreeSet<(String, u64, u64)>,
+    /// Whether the budget has broken anything off.
+    pub is_cut_short: bool,
+}
+
+impl Shrinker<'_> {
+    /// Goes through reductions until none gets any further. A candidate has so many `tries`: the first as it
+    /// is, the others with other seeds and shifted times.
+    pub fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
+        let mut goes_on = true;
+        while std::mem::take(&mut goes_on) {
+            for reduction in reductions {
+                let (mut from, steadiness) = (0, self.best.steadiness);
+                while let Some(kept) =
+                    self.keep_first(&reduction(&self.best), from, tries, steadiness)
+                {
+                    (from, goes_on) = (kept, true);
+                }
+            }
+        }
+    }
+
+    /// Keeps one candidate at most.
+    pub fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
+        self.keep_first(&reduction(&self.best), 0, tries, self.best.steadiness).is_some()
+    }
+
+    /// From now on nothing is kept that fails with fewer seeds of the panel.
+    pub fn hold_steady(&mut self) {
+        self.best.steadiness = steadiness(&self.trial, &self.best, 0).unwrap_or(0);
+    }
+
+    /// Reduces with one seed and asks the panel only in the end, which is much cheaper. All is taken back if
+    /// fewer seeds fail then than are `needed`.
+    pub fn venture(&mut self, reductions: &[Reduction], needed: u64) {
+        let before = self.best.clone();
+        self.best.steadiness = 0;
+        self.reduce(reductions, 1);
+        if self.best.scenario.says_the_same(&before.scenario) {
+            self.best = before;
+            return;
+        }
+        match steadiness(&self.trial, &self.best, needed) {
+            Ok(steadiness) => self.best.steadiness = steadiness,
+            Err(_) if needed == 0 => {}
+            Err(_) => _ = self.turn_to(before, "back to what is known to fail with more seeds"),
+        }
+    }
+
+    /// Looks among so many variants for values and times with which more seeds fail, until all do.
+    pub fn make_steadier(&mut self, variants: u64) {
+        let first = self.best.clone();
+        let variant = |best: &Specimen, number| {
+            // Half of them begin anew: the best has no ranges left to choose from.
+            let best = if number % 8 < 4 { &first } else { best };
+            let from = best.scenario.clone();
+            // Hosts of one entry that boot at different times cost lines: that is not tried first.
+            let (demand, has_boots) = (best.demand, number > PANEL && number % 2 == 1);
+            let boots = if has_boots { boots_as_drawn(best) } else { Vec::new() };
+            let says = format!("less left to the seed, variant {number}");
+            Candidate::new(says, move |scenario| {
+                let mut stream = Streams::new(number).stream("shrink/steady");
+                scenario.clone_from(&from);
+                boots.iter().for_each(|boots| (boots.change)(scenario));
+                if number % 4 != 0 {
+                    fix_all(scenario, &mut stream);
+                }
+                (0..stream.below(4)).for_each(|_| shift(scenario, demand, &mut stream));
+            })
+        };
+        let all = |best: &Specimen| Vec::from_iter((1..=variants).map(|it| variant(best, it)));
+        let mut from = 0;
+        while self.best.steadiness < PANEL
+            && let Some(kept) = self.keep_first(&all(&self.best), from, 1, self.best.steadiness + 1)
+        {
+            from = kept + 1;
+        }
+    }
+
+    /// What no value makes certain becomes so by going on: the run is made longer again, up to `longest`.
+    pub fn make_longer(&mut self, longest: u64) {
+        let doubled = |&end: &u64| (end < longest).then(|| (2 * end).min(longest));
+        for end in std::iter::successors(Some(self.best.plan.duration.0), doubled).skip(1) {
+            let needed = self.best.steadiness + 1;
+            if needed > PANEL || self.keep_first(&[ending_at(end)], 0, 1, needed).is_none() {
+                break;
+            }
+        }
+    }
+
+    /// Goes on from another specimen, and gives the one that was the best.
+    pub fn turn_to(&mut self, other: Specimen, says: &str) -> Specimen {
+        (self.log)(&TriedChange { says: says.to_string(), outcome: Ok(ScenarioSize::of(&other)) });
+        self.in_vain.clear();
+        std::mem::replace(&mut self.best, other)
+    }
+
+    /// Keeps the first candidate, `from` a place on, that fails with `needed` seeds of the panel; gives its place.
+    fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
+        let mark = |place: u64| (all[place as usize].says.clone(), place, tries);
+        let places = (from..all.len() as u64).filter(|&place| !self.in_vain.contains(&mark(place)));
+        let places = Vec::from_iter(places);
+        let (trial, best, found) = (&self.trial, &self.best, AtomicU64::new(u64::MAX));
+        let work = |job: u64| {
+            let is_wanted = || job < found.load(Ordering::Relaxed) && !trial.is_over();
+            let candidate = is_wanted().then(|| &all[places[job as usize] as usize])?;
+            let outcome =
+                attempt(trial, best, candidate, (0..tries).take_while(|_| is_wanted()), needed);
+            Some(outcome.inspect(|_| _ = found.fetch_min(job, Ordering::Relaxed)))
+        };
+        let mut kept = None;
+        in_order(self.threads, places.len() as u64, work, |job, outcome| {
+            let panicked = |said| Err(Rejection::Another(format!("a panic: {said}")));
+            let (place, outcome) = (places[job as usize], outcome.unwrap_or_else(panicked));
+            if kept.is_some() || matches!(outcome, Err(Rejection::Unchanged | Rejection::Stopped)) {
+                return;
+            }
+            let told = outcome.as_ref().map(ScenarioSize::of).map_err(Rejection::to_string);
+            (self.log)(&TriedChange { says: mark(place).0, outcome: told });
+            self.in_vain.insert(mark(place));
+            kept = outcome.ok().map(|specimen| (place, specimen));
+        });
+        self.is_cut_short |= self.trial.is_over() && !places.is_empty();
+        let (place, specimen) = kept?;
+        self.best = specimen;
+        self.in_vain.clear();
+        Some(place)
+    }
+}
+
+/// Tries one candidate.
+fn attempt(
+    trial: &Trial<'_>,
+    best: &Specimen,
+    candidate: &Candidate,
+    tries: impl Iterator<Item = u64>,
+    needed: u64,
+) -> Result<Specimen, Rejection> {
+    let mut scenario = best.scenario.clone();
+    (candidate.change)(&mut scenario);
+    let plan = Arc::new(trial.load(&mut scenario)?);
+    let one_try = |number: u64| {
+        let mut stream =
+            Streams::new(number).stream(&format!("shrink/{}/{}", best.seed, candidate.says));
+        // In turn: another seed, shifted times, both. Where the seed does not matter, only times do.
+        let seed = if number == 0 || number % 3 == 2 { best.seed } else { stream.between(1, 9999) };
+        let mut it = if number == 0 || number % 3 == 1 && needed < PANEL {
+            trial.reproduce(&scenario, &plan, seed, best)?
+        } else {
+            let mut shifted = scenario.clone();
+            (0..=stream.below(2)).for_each(|_| shift(&mut shifted, best.demand, &mut stream));
+            let plan = Arc::new(trial.load(&mut shifted)?);
+            trial.reproduce(&shifted, &plan, seed, best)?
+        };
+        trial.check_controls(&it, best)?;
+        if needed > 0 {
+            it.steadiness = steadiness(trial, &it, needed)?;
+        }
+        Ok(it)
+    };
+    let mut nearest = Rejection::Unchanged;
+    for number in tries.take_while(|_| !scenario.says_the_same(&best.scenario)) {
+        match one_try(number) {
+            Ok(specimen) => return Ok(specimen),
+            Err(rejection) => nearest = nearest.max(rejection),
+        }
+    }
+    Err(nearest)
+}
+
+/// With how many seeds of the panel it fails; it is refused as soon as those cannot be as many as `needed`.
+fn steadiness(trial: &Trial<'_>, it: &Specimen, needed: u64) -> Result<u64, Rejection> {
+    (1..=PANEL).try_fold(PANEL, |at_most, seed| {
+        let at_most = at_most - u64::from(!trial.fails_with(it, seed)?);
+        if at_most < needed { Err(Rejection::Unsteady) } else { Ok(at_most) }
+    })
+}

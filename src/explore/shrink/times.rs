@@ -1,0 +1,203 @@
+//! Less time and rounder numbers: an earlier end, shorter pauses, and times that are shifted a little.
+
+use super::candidate::{Candidate, Demand, Specimen};
+use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY};
+use crate::base::{SimDuration, Stream};
+use crate::scenario::grammar::Kind;
+use crate::scenario::values;
+
+// All times here are nanoseconds.
+const MILLI: u64 = SimDuration::from_millis(1).0;
+const SECOND: u64 = 1000 * MILLI;
+const MINUTE: u64 = 60 * SECOND;
+const HOUR: u64 = 60 * MINUTE;
+const DAY: u64 = 24 * HOUR;
+/// What round times are multiples of.
+const GRAINS: [u64; 10] =
+    [DAY, HOUR, 10 * MINUTE, MINUTE, 10 * SECOND, SECOND, 100 * MILLI, 10 * MILLI, MILLI, 1000];
+/// A pause that is shorter than the run divided by this is not worth closing.
+const PAUSES_MAX: u64 = 8;
+
+/// A time to the nanosecond: `1h 5min 0.25s`.
+pub(super) fn exactly(time: u64) -> String {
+    let large = [(time / DAY, "d"), (time % DAY / HOUR, "h"), (time % HOUR / MINUTE, "min")];
+    let large = large.iter().filter(|(count, _)| *count > 0);
+    let mut words: Vec<String> = large.map(|(count, unit)| format!("{count}{unit}")).collect();
+    let rest = time % MINUTE;
+    let (size, unit) = if (1..SECOND).contains(&time) { (MILLI, "ms") } else { (SECOND, "s") };
+    if rest > 0 || time == 0 {
+        let number = format!("{}.{:09}", rest / size, rest % size * (SECOND / size));
+        words.push(format!("{}{unit}", number.trim_end_matches('0').trim_end_matches('.')));
+    }
+    words.join(" ")
+}
+
+pub(super) fn time_form(time: u64) -> ClauseForm {
+    ClauseForm::Text(exactly(time))
+}
+
+/// The ends of a range of moments or lengths; twice the same for one.
+pub(super) fn ends_of(clause: &Clause) -> Option<(u64, u64)> {
+    values::time_range(clause.text()?).ok().map(|(low, high)| (low.0, high.0))
+}
+
+/// The moment or length at a key, unless it is drawn.
+pub(super) fn time_at(table: &Clause, key: &str) -> Option<u64> {
+    ends_of(table.get(key)?).filter(|(low, high)| low == high).map(|(low, _)| low)
+}
+
+/// The coarsest grain that is no longer than this.
+pub(super) fn grain_within(time: u64) -> u64 {
+    GRAINS.into_iter().find(|&grain| grain <= time).unwrap_or(1)
+}
+
+fn is_moment(clause: &Clause) -> bool {
+    matches!(clause.kind, Kind::Time | Kind::TimeRange | Kind::Moment) && ends_of(clause).is_some()
+}
+
+/// The ways to all faults and steps, in order of time.
+pub(super) fn story_of(scenario: &Clause) -> Vec<ClausePath> {
+    let lists = STORY.iter().filter_map(|list| scenario.place_of(list));
+    let each = |list: usize| (0..scenario.parts[list].parts.len()).map(move |at| vec![list, at]);
+    let mut all: Vec<ClausePath> = lists.flat_map(each).collect();
+    all.sort_by_key(|path| time_at(scenario.at(path), "at"));
+    all
+}
+
+/// The run ends soon after the failure; with some room, since a smaller scenario may take longer to fail.
+pub(super) fn earlier_ends(best: &Specimen) -> Vec<Candidate> {
+    let (at, whole) = (best.broken_at.0, best.plan.duration.0);
+    let ends = [at + at / 8 + SECOND, 2 * at, whole / 2, whole / 4 * 3];
+    let ends = ends.map(|end| end.max(SECOND).next_multiple_of(grain_within(end / 4)));
+    let ends = ends.into_iter().filter(|&end| end < whole && best.demand != Demand::Enough);
+    ends.map(ending_at).collect()
+}
+
+pub(super) fn ending_at(end: u64) -> Candidate {
+    Candidate::new(format!("end at {}", exactly(end)), move |it| end_at(it, end))
+}
+
+fn end_at(scenario: &mut Clause, end: u64) {
+    scenario.set("duration", time_form(end));
+    let is_late = |it: &Clause| is_moment(it) && ends_of(it).is_some_and(|(low, _)| low >= end);
+    let mut late = scenario.paths(|it| it.key == "until" && is_late(it));
+    let begins_late = |path: &ClausePath| scenario.at(path).get("at").is_some_and(is_late);
+    late.extend(story_of(scenario).into_iter().filter(begins_late));
+    scenario.cut(&late);
+}
+
+/// All that comes after a pause comes earlier. The pause before a moment of an expectation stays: it is the
+/// time that the expectation grants.
+pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
+    let scenario = &best.scenario;
+    let (mut marks, mut granted) = (vec![0], Vec::new());
+    for path in scenario.paths(is_moment) {
+        let ends = <[u64; 2]>::from(ends_of(scenario.at(&path)).unwrap_or_default());
+        marks.extend(ends);
+        granted.extend(ends.into_iter().filter(|_| scenario.section(&path) == EXPECT));
+    }
+    let heals = scenario.below("fault").iter();
+    marks.extend(heals.filter_map(|it| Some(time_at(it, "at")? + time_at(it, "lasts")?)));
+    marks.sort_unstable();
+    let worth = (best.plan.duration.0 / PAUSES_MAX).max(10 * SECOND);
+    let pauses = marks.windows(2).map(|pair| (pair[1], pair[1] - pair[0]));
+    let pauses = pauses.filter(|(until, long)| *long >= worth && !granted.contains(until));
+    let ways = pauses.flat_map(|(until, long)| [long / 8 * 7, long / 2].map(|by| (until, by)));
+    ways.map(|(from, by)| {
+        let by = by - by % grain_within(by / 2);
+        let says = format!("from {} on, all {} earlier", SimDuration(from), exactly(by));
+        Candidate::new(says, move |scenario| {
+            retime(scenario, |time| if time >= from { time - by } else { time });
+        })
+    })
+    .collect()
+}
+
+/// Moves every moment of a scenario, the ends of its faults and its own end.
+fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
+    for path in story_of(scenario) {
+        let entry = scenario.at_mut(&path);
+        if let Some((at, lasts)) = time_at(entry, "at").zip(time_at(entry, "lasts")) {
+            entry.set("lasts", time_form(moved(at + lasts).saturating_sub(moved(at)).max(1)));
+        }
+    }
+    scenario.change_all(&mut |clause| match ends_of(clause).filter(|_| is_moment(clause)) {
+        Some((low, high)) if low == high => clause.form = time_form(moved(low)),
+        Some((low, high)) => {
+            clause.form = ClauseForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
+        }
+        None => {}
+    });
+    let end = time_at(scenario, "duration").unwrap_or_default();
+    scenario.set("duration", time_form(moved(end)));
+}
+
+/// The moments, and lengths of faults, that are not drawn and belong to no expectation.
+fn free_times(scenario: &Clause) -> Vec<(ClausePath, u64)> {
+    let paths = scenario.paths(|it| is_moment(it) || it.key == "lasts");
+    let paths = paths.into_iter().filter(|path| scenario.section(path) != EXPECT);
+    let ends = paths.filter_map(|path| Some((ends_of(scenario.at(&path))?, path)));
+    ends.filter(|((low, high), _)| low == high).map(|((time, _), path)| (path, time)).collect()
+}
+
+/// All times at once, then each alone, to the coarsest grain first.
+pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
+    let (times, mut all) = (free_times(&best.scenario), Vec::new());
+    let is_finer = |time: u64, grain: u64| time > grain && !time.is_multiple_of(grain);
+    for grain in [MINUTE, SECOND, MILLI] {
+        let finer = Vec::from_iter(times.iter().filter(|it| is_finer(it.1, grain)).cloned());
+        if finer.len() > 1 {
+            all.push(Candidate::new(format!("all times to {}", exactly(grain)), move |it| {
+                for (path, time) in &finer {
+                    it.at_mut(path).form = time_form(time - time % grain);
+                }
+            }));
+        }
+    }
+    for (path, time) in times {
+        let ways = if best.demand == Demand::Rule { 2 } else { 1 };
+        let near =
+            |grain| [time - time % grain, time.next_multiple_of(grain)].into_iter().take(ways);
+        for round in GRAINS.into_iter().filter(|&grain| is_finer(time, grain)).flat_map(near) {
+            let says = format!("{} = {}", best.scenario.name_of(&path), exactly(round));
+            let path = path.clone();
+            all.push(Candidate::new(says, move |it| it.at_mut(&path).form = time_form(round)));
+        }
+    }
+    all
+}
+
+/// Shifts one time, or all faults and steps from one on, by milliseconds or by minutes: a race that was lost
+/// when something before it went is looked for again.
+pub(super) fn shift(scenario: &mut Clause, demand: Demand, stream: &mut Stream) {
+    let times = free_times(scenario);
+    let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {
+        return;
+    };
+    let reach = (time >> stream.below(9)).max(MILLI);
+    let by = stream.below(reach);
+    let by = by - by % grain_within(reach / 64);
+    let is_later = demand == Demand::Rule && stream.below(2) == 0;
+    let moved = |time: u64| if is_later { time + by } else { time.saturating_sub(by) };
+    let is_begin = |path: &ClausePath| scenario.at(path).key == "at";
+    let takes_others = is_begin(path) && stream.below(2) == 0;
+    let moves =
+        times.iter().filter(|it| it.0 == *path || takes_others && is_begin(&it.0) && it.1 >= *time);
+    for (path, time) in Vec::from_iter(moves) {
+        scenario.at_mut(path).form = time_form(moved(*time));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_time_is_read_as_it_was_written(time in 0..400 * DAY, grain in 0..GRAINS.len()) {
+            for time in [time, time % GRAINS[grain], time - time % GRAINS[grain]] {
+                assert_eq!(values::duration(&exactly(time)).ok(), Some(SimDuration(time)));
+            }
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Whether a scenario has the failure that is wanted, and for the same reason.
+//!
+//! Most expectations can be broken by taking the server away. So whatever made the original pass is kept as a
+//! control: it has to make the smaller scenario pass too.
+
+use super::candidate::{Demand, Specimen};
+use super::clause::{Clause, EXPECT};
+use super::mend::mended;
+use super::times::{time_at, time_form};
+use crate::base::SimTime;
+use crate::explore::fingerprint::Fingerprint;
+use crate::explore::run::{RunOptions, run};
+use crate::measure::{ExpectationResult, Note, RunResult, Verdict};
+use crate::scenario::{DrawnStory, Plan, Undo};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Seeds among which one that passes is looked for.
+pub(super) const OTHER_SEEDS: u64 = 8;
+
+/// What makes the original pass.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum ControlRun {
+    /// It is without what is suspect, which these words name.
+    Without(String),
+    /// Its faults have no effect.
+    NoFaults,
+    /// Its goals have so many nanoseconds more.
+    MoreTime(u64),
+    /// It has another seed. This can hold only until chance is written out.
+    OtherSeed,
+}
+
+/// Why a candidate is not kept; of several tries the log has the greatest.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
+pub(super) enum Rejection {
+    #[error("the same as before")]
+    Unchanged,
+    #[error("no sound scenario: {0}")]
+    Unsound(String),
+    #[error("does not fail")]
+    Passes,
+    #[error("another failure: {0}")]
+    Another(String),
+    #[error("fails with too few seeds")]
+    Unsteady,
+    #[error("a trivial failure: it does not pass {0}")]
+    Trivial(String),
+    #[error("not tried to its end")]
+    Stopped,
+}
+
+/// Runs scenarios and judges them.
+pub(super) struct Trial<'a> {
+    /// Where the original stands.
+    pub file: &'a Path,
+    /// The notes of the original, which a smaller one may have too.
+    pub notes: &'a [Note],
+    pub controls: Vec<ControlRun>,
+    /// How much of the budget is spent, in percent.
+    pub spent: &'a (dyn Fn() -> u32 + Sync),
+    /// At how many percent runs are broken off.
+    pub stop_at: u32,
+    pub runs: AtomicU64,
+}
+
+impl ControlRun {
+    /// Words that go behind "it passes".
+    pub fn in_words(&self) -> String {
+        match self {
+            ControlRun::Without(what) => format!("without {what}"),
+            ControlRun::NoFaults => "without its faults".to_string(),
+            ControlRun::MoreTime(_) => "with a later deadline".to_string(),
+            ControlRun::OtherSeed => "with another seed".to_string(),
+        }
+    }
+}
+
+impl Trial<'_> {
+    pub fn is_over(&self) -> bool {
+        (self.spent)() >= self.stop_at
+    }
+
+    /// The plan of a scenario, which is mended for it.
+    pub fn load(&self, scenario: &mut Clause) -> Result<Plan, Rejection> {
+        mended(scenario, self.file, self.notes).map_err(Rejection::Unsound)
+    }
+
+    fn run(
+        &self,
+        plan: &Arc<Plan>,
+        seed: u64,
+        drawn: Option<&mut DrawnStory>,
+    ) -> Result<RunResult, Rejection> {
+        if self.is_over() {
+            return Err(Rejection::Stopped);
+        }
+        self.runs.fetch_add(1, Ordering::Relaxed);
+        let mut goes_on = |_| !self.is_over();
+        let mut options = RunOptions { seed: Some(seed), drawn, ..RunOptions::default() };
+        options.progress = Some(&mut goes_on);
+        let result =
+            run("", plan, options).map_err(|error| Rejection::Unsound(error.to_string()))?;
+        if result.ends_early { Err(Rejection::Stopped) } else { Ok(result) }
+    }
+
+    /// The scenario as a specimen, if it fails with this seed `like` another.
+    pub fn reproduce(
+        &self,
+        scenario: &Clause,
+        plan: &Arc<Plan>,
+        seed: u64,
+        like: &Specimen,
+    ) -> Result<Specimen, Rejection> {
+        let mut drawn = DrawnStory::default();
+        let result = self.run(plan, seed, Some(&mut drawn))?;
+        let first = result.first_failure().ok_or(Rejection::Passes)?;
+        let is_it = |one: &&ExpectationResult| one.verdict == Verdict::Fail && is_about(one, like);
+        let later = result.expectations.iter().find(is_it).filter(|_| !like.is_first);
+        let failure = later.unwrap_or(first);
+        let (fingerprint, wanted) = (Fingerprint::of(plan, &result, failure), &like.fingerprint);
+        // A fault that has nothing to do with the failure takes its phase with it.
+        let faults_due = result.faults.len();
+        let has_fewer = faults_due < like.faults_due;
+        let is_in_phase =
+            fingerprint.phase == wanted.phase || has_fewer && fingerprint.phase < wanted.phase;
+        if (&fingerprint.broken, &fingerprint.roles) != (&wanted.broken, &wanted.roles)
+            || !is_in_phase
+        {
+            return Err(Rejection::Another(fingerprint.to_string()));
+        }
+        let found = failure.breach.as_ref().map_or(&failure.detail, |it| &it.what).clone();
+        let broken_at = failure.breach.as_ref().map_or(SimTime::ZERO + result.sim_time, |it| it.at);
+        let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
+        Ok(Specimen {
+            scenario,
+            plan,
+            seed,
+            drawn,
+            faults_due,
+            fingerprint,
+            broken_at,
+            found,
+            is_first,
+            ..*like
+        })
+    }
+
+    /// Whether it fails the same way with this seed too.
+    pub fn fails_with(&self, it: &Specimen, seed: u64) -> Result<bool, Rejection> {
+        match self.reproduce(&it.scenario, &it.plan, seed, it) {
+            Err(Rejection::Stopped) => Err(Rejection::Stopped),
+            found => Ok(found.is_ok_and(|found| found.fingerprint == it.fingerprint)),
+        }
+    }
+
+    /// Refuses a specimen that fails in a control too. An expectation that has none must at least fail in the
+    /// same words as `before`.
+    pub fn check_controls(&self, it: &Specimen, before: &Specimen) -> Result<(), Rejection> {
+        let is_unguarded = self.controls.is_empty() && it.demand != Demand::Rule;
+        if is_unguarded && wording(&it.found) != wording(&before.found) {
+            return Err(Rejection::Another(it.found.clone()));
+        }
+        self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
+            true => Ok(()),
+            false => Err(Rejection::Trivial(control.in_words())),
+        })
+    }
+
+    /// Whether what is broken in a specimen holds in its control.
+    pub fn passes(&self, it: &Specimen, control: &ControlRun) -> Result<bool, Rejection> {
+        let plan = self.load(&mut match control {
+            ControlRun::Without(_) => it.scenario.control(),
+            ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),
+            ControlRun::NoFaults | ControlRun::OtherSeed => it.scenario.clone(),
+        });
+        let Ok(mut plan) = plan else { return Ok(false) };
+        // Their moments stay, since expectations refer to them.
+        for fault in plan.faults.iter_mut().filter(|_| *control == ControlRun::NoFaults) {
+            fault.what.begin = Box::new(|_, _| Undo::NOTHING);
+        }
+        let seeds =
+            if *control == ControlRun::OtherSeed { 1..=OTHER_SEEDS } else { it.seed..=it.seed };
+        let plan = Arc::new(plan);
+        for seed in seeds {
+            let result = self.run(&plan, seed, None)?;
+            let mut own = result.expectations.iter().filter(|one| is_about(one, it));
+            // Who has mended a mistake wants its scenario to pass, not to break the next rule.
+            let is_clean = !it.is_first
+                || result
+                    .expectations
+                    .iter()
+                    .all(|one| one.breach.as_ref().is_none_or(|breach| breach.rule.is_none()));
+            if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// A finding without its figures and units.
+fn wording(found: &str) -> Vec<&str> {
+    found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
+}
+
+fn is_about(one: &ExpectationResult, specimen: &Specimen) -> bool {
+    let rule = one.breach.as_ref().and_then(|breach| breach.rule.clone());
+    rule.unwrap_or_else(|| one.title()) == specimen.fingerprint.broken
+}
+
+fn with_more_time(mut scenario: Clause, more: u64) -> Clause {
+    let lengthen = |table: &mut Clause, key| {
+        if let Some(time) = time_at(table, key) {
+            table.set(key, time_form(time + more));
+        }
+    };
+    lengthen(&mut scenario, "duration");
+    let expectations = scenario.get_mut(EXPECT).into_iter().flat_map(|all| &mut all.parts);
+    expectations.for_each(|goal| lengthen(goal, "within"));
+    scenario
+}
