@@ -14,7 +14,10 @@ use winstorm::scenario::{Plan, load};
 /// A shipped scenario that must be refused: `scenario_files.rs` looks at how.
 pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// Every shipped scenario, in order.
+/// Shrunk failures, of which some must fail: `tests/suite/regressions.rs` runs them.
+pub const REGRESSIONS: &str = "scenarios/regressions";
+
+/// Every other shipped scenario, in order.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
     fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
         for entry in std::fs::read_dir(folder).expect("scenarios/ is there") {
@@ -28,6 +31,7 @@ pub fn shipped_scenarios() -> Vec<PathBuf> {
     }
     let mut found = Vec::new();
     walk(Path::new("scenarios"), &mut found);
+    found.retain(|path| !path.starts_with(REGRESSIONS));
     found.sort();
     found
 }

@@ -590,7 +590,10 @@ fn every_scenario_is_listed() {
     for path in scenarios {
         let name = shown(&path, "scenarios");
         // The reproduced failures have an index of their own, written and checked by `tests/suite/kb.rs`.
-        let listed = index.contains(&format!("({name})")) || name.starts_with("kb/");
+        // Regressions need none.
+        let listed = index.contains(&format!("({name})"))
+            || name.starts_with("kb/")
+            || name.starts_with("regressions/");
         if !listed {
             complaints.push(format!("scenarios/README.md does not link {name}"));
         }

@@ -8,9 +8,9 @@ use crate::scenario::{Span, each_alone};
 
 /// The lists of what happens at a time.
 pub(super) const STORY: [&str; 2] = ["fault", "step"];
-/// The list of expectations, which are never changed.
+/// The list of expectations, which are never made harder to meet.
 pub(super) const EXPECT: &str = "expect";
-/// What a swarm promises. It is never changed either, and goes when its faults are written out.
+/// What a swarm promises. It is never cut, and goes when its faults are written out.
 pub(super) const SWARM: &str = "swarm";
 
 /// The way to a clause: its place among its siblings, on each level.

@@ -1,5 +1,5 @@
-//! What is tried when. First the scenario is made small, with whichever seed shows the failure; then it is made
-//! to fail with every seed; then it is tidied as far as it goes on doing so.
+//! What is tried when. First the scenario is made small, with whichever seed shows the failure; then it is
+//! made to fail with every seed; then it is tidied as far as it goes on doing so.
 
 use super::candidate::{Demand, Specimen};
 use super::chance::{
@@ -23,8 +23,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Up to which share of the budget, in percent, each part of the work may go on. What is cheap and sure to pay
-/// may take nearly all.
+/// Up to which share of the budget, in percent, each part of the work may go on. What is cheap and sure to
+/// pay may take nearly all.
 const SMALL_UNTIL: u32 = 60;
 const STEADY_UNTIL: u32 = 80;
 const TIDY_UNTIL: u32 = 95;
@@ -53,8 +53,8 @@ pub struct ShrinkOptions<'a> {
     pub log: &'a mut dyn FnMut(&TriedChange),
 }
 
-/// Looks for a smaller scenario with the same failure. `result` names the file that `plan` was loaded from, and
-/// the overrides.
+/// Looks for a smaller scenario with the same failure. `result` names the file that `plan` was loaded from,
+/// and the overrides.
 ///
 /// # Errors
 /// There is none, or none was found in time.

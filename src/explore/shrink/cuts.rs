@@ -51,6 +51,8 @@ pub(super) fn fewer_onlookers(best: &Specimen) -> Vec<Candidate> {
     let mut paths = entries_of(&best.scenario, EXPECT);
     paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.broken);
     paths.extend(entries_of(&best.scenario, "probe"));
+    // With it a smaller scenario would fail for being small. Without it an expectation only asks for less.
+    paths.extend(best.scenario.paths(|clause| clause.key == "lookups_min"));
     without_pieces(&best.scenario, &paths)
 }
 

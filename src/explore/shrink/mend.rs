@@ -44,7 +44,7 @@ pub(super) fn mended(scenario: &mut Clause, file: &Path, known: &[Note]) -> Resu
     Err(why)
 }
 
-/// The clauses at these bytes of the text, but for those that are never changed.
+/// The clauses at these bytes of the text, but for those of expectations and swarms.
 fn to_cut(scenario: &Clause, text: &str, offsets: &[u32]) -> Vec<ClausePath> {
     if offsets.is_empty() {
         return Vec::new();

@@ -34,7 +34,8 @@ fn baked(file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
     let mut scenario = Clause::of_scenario(loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |clause| {
-        if matches!(clause.kind, Kind::Table(it) if [FAULT.what, STEP.what, WORKLOAD.what].contains(&it.what)) {
+        let entries = [FAULT.what, STEP.what, WORKLOAD.what];
+        if matches!(clause.kind, Kind::Table(it) if entries.contains(&it.what)) {
             clause.unset(&["background"]);
         }
     });

@@ -62,13 +62,15 @@ pub struct TriedChange {
 
 /// A smaller scenario with the same failure.
 pub struct Shrunk {
-    /// That of its failure. The phase is a lesser one than the original's if that came from an unrelated fault.
+    /// That of its failure. The phase is a lesser one than the original's if that came from an unrelated
+    /// fault.
     pub fingerprint: Fingerprint,
     /// The size of the original.
     pub before: ScenarioSize,
     /// Its own.
     pub after: ScenarioSize,
-    /// With how many seeds it fails the same way, of those tried after the search; which had used none of them.
+    /// With how many seeds it fails the same way, of those tried after the search; which had used none of
+    /// them.
     pub seeds: (u64, u64),
     /// What makes it pass, as it does the original: `without its faults`.
     pub passes: Vec<String>,

@@ -123,7 +123,8 @@ impl Shrinker<'_> {
         std::mem::replace(&mut self.best, other)
     }
 
-    /// Keeps the first candidate, `from` a place on, that fails with `needed` seeds of the panel; gives its place.
+    /// Keeps the first candidate, `from` a place on, that fails with `needed` seeds of the panel; gives its
+    /// place.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
         let mark = |place: u64| (all[place as usize].says.clone(), place, tries);
         let places = (from..all.len() as u64).filter(|&place| !self.in_vain.contains(&mark(place)));

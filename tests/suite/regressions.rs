@@ -1,0 +1,58 @@
+//! The files of `scenarios/regressions` pass; with a planted mistake they fail as their comment says.
+
+use crate::lab::REGRESSIONS;
+use std::path::Path;
+use std::sync::Arc;
+use winstorm::explore::{Fingerprint, RunOptions, run};
+use winstorm::measure::Verdict;
+use winstorm::scenario::{Plan, load, load_file};
+
+/// The fingerprint of the first failure; `None` if everything holds.
+pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
+    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
+    let result = run("", plan, options).expect("the plan makes a world");
+    assert_ne!(result.verdict(), Verdict::NotJudged, "{}", plan.title);
+    result.first_failure().map(|failure| Fingerprint::of(plan, &result, failure).to_string())
+}
+
+/// The text with nothing in its lists of planted mistakes.
+fn weeded(text: &str) -> String {
+    let mut parts = text.split("planted = [");
+    let first = parts.next().unwrap_or_default().to_string();
+    parts.fold(first, |all, part| all + "planted = [" + &part[part.find(']').expect("a list")..])
+}
+
+#[test]
+fn each_passes_and_fails_only_by_what_is_planted() {
+    let entries = std::fs::read_dir(REGRESSIONS).expect("the folder is there");
+    let paths = entries.map(|entry| entry.expect("an entry").path());
+    let paths =
+        Vec::from_iter(paths.filter(|path| path.extension().is_some_and(|it| it == "toml")));
+    assert!(!paths.is_empty());
+    let read = |file: &str| {
+        std::fs::read_to_string(Path::new(REGRESSIONS).join(file)).map_err(|e| e.to_string())
+    };
+    for path in paths {
+        let (name, text) = (path.display(), std::fs::read_to_string(&path).expect("a text"));
+        let plan = Arc::new(load_file(&path, &[]).unwrap_or_else(|all| panic!("{all}")));
+        let sound = Some(weeded(&text)).filter(|weeded| *weeded != text);
+        let sound = sound.map(|text| {
+            Arc::new(load("weeded", &text, &[], &read).unwrap_or_else(|all| panic!("{all}")))
+        });
+        let others = if text.contains("\nseed = ") { 0 } else { 2 };
+        for seed in plan.seed..=plan.seed + others {
+            assert_eq!(
+                failure_of(sound.as_ref().unwrap_or(&plan), seed),
+                None,
+                "{name}, seed {seed}"
+            );
+            if sound.is_some() {
+                let found = failure_of(&plan, seed).unwrap_or("nothing".into());
+                assert!(
+                    text.contains(&format!("# Fails as {found} ")),
+                    "{name}, seed {seed}: {found}"
+                );
+            }
+        }
+    }
+}

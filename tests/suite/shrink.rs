@@ -1,0 +1,203 @@
+//! `winstorm shrink` as its users run it: what comes out is small, fails the same way with any seed, and for
+//! the same reason; what cannot be shrunk is said.
+
+use crate::regressions::failure_of;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use winstorm::explore::{RunOptions, ShrinkOptions, TriedChange, run, shrink};
+use winstorm::scenario::{Plan, load_file};
+
+/// Desks find a file server by broadcast; the rest has nothing to do with that.
+const OFFICE: &str = r#"
+title = "an office"
+duration = "40min"
+subnet = { office = { network = "10.1.0.0/24", delay = "1ms..3ms" }, hall = "10.2.0.0/24" }
+router.gate.on = ["office", "hall"]
+host.files = { on = "office" }
+host."desk-{1..4}" = { on = "office", boot = "0s..1min" }
+host."far-{1..2}" = { on = "hall" }
+workload.day.lookups = { hosts = "desk-*", names = "files", every = "2min", from = "10min" }
+[[expect]]
+always = "files is found"
+hosts_resolve = { hosts = "desk-*", name = "files" }
+lookups_min = 10
+"#;
+
+const FAULTS: &str = r#"
+[[fault]]
+each_of = [
+    { every = "3min..5min", lasts = "10s..1min", crash = "one of far-*" },
+    { between = "5min..9min", lasts = "15min..20min", power_cut = "one of file*" },
+]
+"#;
+
+/// A folder with a scenario, `big.toml`.
+struct Workshop(tempfile::TempDir);
+
+impl Workshop {
+    fn with(text: &str) -> Workshop {
+        let shop = Workshop(tempfile::tempdir().expect("a temporary folder"));
+        shop.write("big.toml", text);
+        shop
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.0.path().join(file)
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.path(file), text).expect("a new file");
+    }
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.path(file)).expect("it was written")
+    }
+
+    fn plan(&self, file: &str) -> Arc<Plan> {
+        Arc::new(load_file(&self.path(file), &[]).unwrap_or_else(|all| panic!("{all}")))
+    }
+
+    /// What the command says, which must end with this code.
+    fn says(&self, code: i32, options: &str) -> String {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+        command
+            .current_dir(self.0.path())
+            .args(["shrink", "big.toml"])
+            .args(options.split_whitespace());
+        let output = command.output().expect("the program starts");
+        let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        said
+    }
+
+    /// What it says when no budget presses it, the small scenario, and its plan.
+    fn shrunk(&self, options: &str) -> (String, String, Arc<Plan>) {
+        let said = self.says(0, &format!("--budget 1h --out to/small.toml {options}"));
+        let (text, plan) = (self.read("to/small.toml"), self.plan("to/small.toml"));
+        println!("{said}{text}");
+        assert!(text.lines().count() <= 25 && text.lines().all(|line| line.len() <= 110));
+        assert!(plan.notes.is_empty() && !text.contains("seed ="));
+        for seed in [1, 77_777, 88_888] {
+            let found = failure_of(&plan, seed).expect("it fails");
+            assert!(text.contains(&format!("# Fails as {found} with its own seed and 50 of 50")));
+        }
+        (said, text, plan)
+    }
+}
+
+#[test]
+fn what_is_left_is_small_round_and_without_chance_however_many_threads() {
+    let shop = Workshop::with(&format!("{OFFICE}{FAULTS}"));
+    let (said, text, plan) = shop.shrunk("--seed 3 --log tried.txt --jobs 1");
+    assert_eq!(failure_of(&plan, 1), failure_of(&shop.plan("big.toml"), 3));
+    let counts = [plan.hosts.len(), plan.subnets.len(), plan.faults.len(), plan.steps.len()];
+    assert_eq!((counts, plan.workloads.len()), ([2, 1, 1, 1], 0));
+    assert!(plan.duration.secs() <= 300 && plan.steps[0].at.0.is_multiple_of(1_000_000_000));
+    assert!(text.contains("power_cut = \"files\"") && !text.contains(".."));
+    assert!(said.contains("passes  without its faults") && said.contains("fails with every seed"));
+    let log = shop.read("tried.txt");
+    for line in ["kept     faults as they happened", ": does not fail", "a trivial failure"] {
+        assert!(log.contains(line), "{line:?} is not in\n{log}");
+    }
+    assert!(shop.says(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
+}
+
+#[test]
+fn what_is_set_is_baked_in_and_stays_the_reason() {
+    let shop =
+        Workshop::with(&format!("{OFFICE}[vary.place]\nfar = {{ 'host.files.on' = 'hall' }}"));
+    let (said, text, _) = shop.shrunk("--set vary.place=far");
+    assert!(said.contains("passes  without --set vary.place=far"));
+    shop.write("cured.toml", &text.replace("on = \"hall\"", "on = \"office\""));
+    assert_eq!(failure_of(&shop.plan("cured.toml"), 1), None);
+}
+
+#[test]
+fn an_unrelated_fault_goes_though_it_made_the_phase() {
+    let shop = Workshop::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
+    let (said, _, plan) = shop.shrunk("--set host.files.on=hall");
+    assert!(plan.faults.is_empty() && said.contains("/during-fault: its phase came from"));
+}
+
+#[test]
+fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
+    let shop = Workshop::with(&format!(
+        "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n\
+         [workload.lunch]\nchurn = {{ hosts = 'files', every = '2min', off_for = '20min..30min' }}\n{FAULTS}"
+    ));
+    let (_, text, plan) = shop.shrunk("");
+    assert!(plan.swarm.is_none() && plan.workloads.is_empty() && text.contains("shut_down"));
+}
+
+#[test]
+fn files_are_found_from_the_new_place() {
+    let shop = Workshop::with(
+        "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
+         host.files = { on = 'b', address = '10.2.0.9' }\nhost.desk = { on = 'a', nbt.lmhosts = 'own' }\n\
+         step = [{ at = '9min', lookup = { host = 'desk', name = 'files' } }]\n\
+         expect = [{ never = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+    );
+    shop.write("own", "#INCLUDE more\n");
+    shop.write("more", "10.2.0.9 files #PRE\n");
+    assert!(shop.shrunk("").1.contains("\"../own\""));
+}
+
+#[test]
+fn what_cannot_be_done_is_said_and_nothing_is_written() {
+    let shop = Workshop::with(OFFICE);
+    assert!(shop.says(1, "--seed 2 --out small.toml").contains("seed 2 does not fail"));
+    let fails = "--set host.files.on=hall";
+    assert!(
+        shop.says(1, &format!("{fails} --budget 1ms --out small.toml")).contains("larger --budget")
+    );
+    for wrong in ["--budget 0s", "--budget 60", "--out big.toml", "--out .", "--out x --log x"] {
+        shop.says(2, &format!("{fails} {wrong}"));
+    }
+    assert_eq!(shop.read("big.toml"), OFFICE);
+    shop.write(
+        "big.toml",
+        &format!("{OFFICE}[[expect]]\nreach = 'slow'\nlookup_time.at_least = '1min'"),
+    );
+    assert!(shop.says(1, "--out small.toml").contains("`slow` cannot be shrunk"));
+    assert!(!shop.path("small.toml").exists());
+}
+
+#[test]
+fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
+    let shop = Workshop::with(&format!("{OFFICE}{FAULTS}"));
+    let (plan, name) = (shop.plan("big.toml"), shop.path("big.toml").display().to_string());
+    let result = run(&name, &plan, RunOptions { seed: Some(3), ..RunOptions::default() }).unwrap();
+    let is_over = AtomicBool::new(false);
+    let options = ShrinkOptions {
+        threads: 1,
+        spent: &|| 100 * u32::from(is_over.load(Ordering::Relaxed)),
+        log: &mut |tried: &TriedChange| {
+            _ = is_over.fetch_or(tried.outcome.is_ok(), Ordering::Relaxed)
+        },
+    };
+    let shrunk = shrink(&plan, &result, result.first_failure().unwrap(), options).unwrap();
+    let text = shrunk.text(|_| unreachable!("it names no file"));
+    assert!(text.contains("no other was tried") && shrunk.remarks[0].contains("budget"), "{text}");
+    shop.write("small.toml", &text);
+    let small = shop.plan("small.toml");
+    assert_eq!((small.seed, failure_of(&small, 3)), (3, failure_of(&plan, 3)));
+}
+
+#[test]
+fn a_planted_mistake_needs_one_node_and_no_fault() {
+    let text =
+        std::fs::read_to_string("scenarios/cluster/planted-bugs.toml").expect("it is shipped");
+    let world = &text[..text.find("[[step]]").expect("it has steps")];
+    let shop = Workshop::with(
+        &world
+            .replace("16min", "1min")
+            .replace("planted = []", "planted = ['restore-after-online']"),
+    );
+    let (said, _, plan) = shop.shrunk("");
+    assert!(
+        said.contains("restored-before-start/node/no-fault") && said.contains("without `planted`")
+    );
+    assert_eq!(plan.hosts.len(), 1);
+}
