@@ -57,7 +57,7 @@ impl Prefix {
     }
 
     /// Whether a host may have the address: inside, and neither the network's own nor its broadcast.
-    pub fn is_host(self, address: Ipv4Addr) -> bool {
+    pub fn has_host(self, address: Ipv4Addr) -> bool {
         self.contains(address) && address != self.network() && address != self.broadcast()
     }
 
@@ -160,7 +160,7 @@ mod tests {
         assert!(
             p.contains(Ipv4Addr::new(10, 1, 3, 255)) && !p.contains(Ipv4Addr::new(10, 1, 4, 0))
         );
-        assert!(!p.is_host(p.broadcast()) && !p.is_host(p.network()));
+        assert!(!p.has_host(p.broadcast()) && !p.has_host(p.network()));
         assert!(Prefix::new(Ipv4Addr::LOCALHOST, 31).is_none());
         assert!(p.overlaps(Prefix::new(Ipv4Addr::new(10, 0, 0, 0), 8).unwrap()));
     }

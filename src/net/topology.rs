@@ -232,7 +232,7 @@ impl Subnet {
     }
 
     pub(super) fn check_free(&self, address: Ipv4Addr) -> Result<(), TopologyError> {
-        if !self.prefix.is_host(address) {
+        if !self.prefix.has_host(address) {
             return Err(TopologyError::OutsideSubnet { address, subnet: self.prefix });
         }
         if self.holder(u32::from(address)).is_some() {

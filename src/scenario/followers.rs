@@ -279,7 +279,7 @@ impl<'a> Outline<'a> {
         let leans = |text: &&str| self.leans(text, *thing);
         match mistake.basis {
             // What is called so nowhere is a mistake in itself.
-            Basis::Name => return text.as_ref().is_some_and(leans),
+            Basis::Name => return text.is_some_and(|text| names_in(text).iter().any(leans)),
             Basis::Scenario if broken(Sort::Host..=Sort::Workload) => return true,
             Basis::Faults if broken(Sort::Happening..=Sort::Happening) => return true,
             Basis::Network if broken(Sort::Subnet..=Sort::Link) => return true,
@@ -368,6 +368,16 @@ impl Thing<'_> {
             || rest.is_some_and(called)
             || rest.unwrap_or(text).split('/').any(called)
             || text.contains('.') && dotted()
+    }
+}
+
+/// What has to be a name in a text: all of it, or behind a protocol's word for a role only whose role it is.
+fn names_in(text: &str) -> Vec<&str> {
+    match text.split_once(" of ") {
+        Some((role, of)) if setups().any(|setup| setup.may_mean(role, Sort::Host)) => {
+            of.split(" on ").collect()
+        }
+        _ => vec![text],
     }
 }
 

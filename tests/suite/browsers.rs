@@ -381,3 +381,14 @@ fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
         assert!(holds(&result, "one"), "{hosts}");
     }
 }
+
+#[test]
+fn a_mistake_neither_hides_another_nor_brings_a_false_one() {
+    let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
+    let said = office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
+    assert!(said.contains("`colour`") && said.contains("`nort`"), "{said}");
+    let people = "workload.people.browsing = { hosts = 'desk', every = '15 mn' }
+        [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'desk' }";
+    let said = office(people, &[]).map(drop).expect_err("one mistake");
+    assert!(said.contains("`15 mn`") && !said.contains("ever asks"), "{said}");
+}

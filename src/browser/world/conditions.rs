@@ -11,6 +11,7 @@ use super::watch::BrowserWatch;
 use super::watch::census::WatchedElectorate;
 use super::watch::requests::LookedFor;
 use crate::browser::{BrowserRole, ListKind};
+use crate::scenario::diagnose::{Basis, Mistake};
 use crate::scenario::document::{Entry, Span, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
@@ -259,7 +260,8 @@ fn browsed(build: &mut Build<'_>, table: &Table, wanted: bool) -> Option<Conditi
     let is_meant = |host: &HostRef| host.place_in(&hosts).is_some();
     if !build.plan.facts().any(|(_, Browses(asking))| asking.iter().any(is_meant)) {
         let hint = "add a step `browse`, or a workload `browsing`";
-        build.out.refuse(table.span("hosts"), "none of these hosts ever asks for a list", hint);
+        let mistake = Mistake::new(table.span("hosts"), "none of these hosts ever asks for a list");
+        build.out.add(mistake.hint(hint).based_on(Basis::Scenario));
     }
     let what = shows.as_ref().map_or("a list".into(), |shows| build.words().hosts(shows));
     let (who, does) = (build.words().hosts(&hosts), if wanted { "shows" } else { "does not show" });

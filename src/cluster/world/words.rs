@@ -48,7 +48,7 @@ impl Setting for Planted {
 /// Parameters of the cluster profile that can be set one by one.
 pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     ClusterProfile {
-        planted, "Mistakes no version made, for invariants to find.";
+        planted, "Mistakes to plant, for the rules to catch: see docs/planted.md.";
         nodes_max: Number(1, 64), "Nodes it supports.";
         heartbeat: Interval, "Between two heartbeats of an interface (KB 892422).";
         interface_lost_after: Number(1, 1000), "Heartbeats missed until event 1123.";

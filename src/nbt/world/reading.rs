@@ -199,6 +199,13 @@ impl Build<'_> {
         }
     }
 
+    /// The hosts that a value names, which must all have one.
+    pub(crate) fn netbt_hosts(&mut self, node: &Item) -> Vec<HostRef> {
+        let hosts = self.host_set(node);
+        hosts.iter().for_each(|&host| self.needs_netbt(host, node.span));
+        hosts
+    }
+
     /// The hosts of a condition: by default every client, or where there is none, whoever else has NetBT.
     pub(crate) fn askers(&mut self, table: &Table) -> Vec<HostRef> {
         if let Some(node) = table.get("hosts") {

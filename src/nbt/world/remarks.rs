@@ -142,7 +142,7 @@ impl Build<'_> {
         }
     }
 
-    /// Two holders of a domain's 1D name on one subnet: an election would have left one (Q102878).
+    /// Two claimants of a domain's 1D name on one subnet: an election would have left one (Q102878).
     fn rival_masters(&mut self) {
         let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
         // One remark an entry.
@@ -158,7 +158,7 @@ impl Build<'_> {
                     let message = format!(
                         "`{one}` and `{two}` are both the master browser of subnet `{subnet}`"
                     );
-                    let hint = "both hold the 1D name; give one `local_master`";
+                    let hint = "whichever claims the 1D name second is refused; give `local_master` to one";
                     self.out.remark(Mistake::new(span, message).hint(hint));
                     told = Some(span);
                 }

@@ -5,7 +5,7 @@ use super::lookups::LOOKUP;
 use super::promised::{Given, GivenUp};
 use super::words::NAME_SCOPE;
 use crate::nbt::{NameUse, NbtInput};
-use crate::scenario::document::{Item, Table};
+use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Spec, key, must, spec};
 use crate::scenario::{Build, HostRef, Plan, Step, Word, away, table_word, word};
@@ -86,7 +86,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
         "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that is missing there.",
         |build, entry| {
-            let hosts = clients(build, &entry.node);
+            let hosts = build.netbt_hosts(&entry.node);
             let who = build.words().hosts(&hosts);
             let says = format!("{who} release and register all their names");
             let why = |host: HostRef, world: &World| {
@@ -116,7 +116,7 @@ pub static STEPS: &[Word<Step>] = &[
         key("log_off", Hosts, "Whoever is logged on there logs off."),
         "The user goes home, and the name that messages went to is free for another machine.",
         |build, entry| {
-            let hosts = clients(build, &entry.node);
+            let hosts = build.netbt_hosts(&entry.node);
             let says = format!("users log off at {}", build.words().hosts(&hosts));
             Some(Step::at_each(&hosts, says, mute, |host, stage| {
                 stage.world.ask(host.id(), NbtInput::LogOff, stage.sched);
@@ -131,7 +131,7 @@ pub static STEPS: &[Word<Step>] = &[
         ),
         "A machine remembers an old address, or started while the server with its LMHOSTS file was away.",
         |build, entry| {
-            let hosts = clients(build, &entry.node);
+            let hosts = build.netbt_hosts(&entry.node);
             let says = format!("the name cache is loaded anew at {}", build.words().hosts(&hosts));
             Some(Step::at_each(&hosts, says, mute, |host, stage| {
                 stage.world.ask(host.id(), NbtInput::Reload, stage.sched);
@@ -180,13 +180,6 @@ fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     let host = build.host(node)?;
     build.needs_netbt(host, node.span);
     Some(host)
-}
-
-/// The hosts of a step, which must all have one.
-fn clients(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
-    let hosts = build.host_set(node);
-    hosts.iter().for_each(|&host| build.needs_netbt(host, node.span));
-    hosts
 }
 
 /// Why a host says nothing.

@@ -217,7 +217,7 @@ impl Build<'_> {
         let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
         let message = if !prefix.contains(address) {
             format!("{address} lies outside subnet `{name}` ({prefix})")
-        } else if !prefix.is_host(address) {
+        } else if !prefix.has_host(address) {
             let which = if address == prefix.network() { "network" } else { "broadcast" };
             format!("{address} is the {which} address of subnet `{name}` ({prefix})")
         } else if let Some(other) = self.addresses.get(&address) {

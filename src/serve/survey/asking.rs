@@ -59,7 +59,7 @@ impl<'a> Canvass<'a> {
         socket.set_broadcast(true)?;
         let _ = socket2::SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
         let each = |it: &'_ Prefix| {
-            Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.is_host(ip)))
+            Vec::from_iter((it.network()..=it.broadcast()).filter(|&ip| it.has_host(ip)))
         };
         let questions =
             swept.iter().flat_map(each).map(|ip| ((CanvassQuestion::Status, ip), TRIES)).collect();

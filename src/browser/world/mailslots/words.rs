@@ -81,7 +81,7 @@ pub(super) fn check(build: &mut Build<'_>) {
 }
 
 fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
-    let hosts = netbt_hosts(build, table.get("host")?);
+    let hosts = build.netbt_hosts(table.get("host")?);
     let to = destination(build, table.get("to")?)?;
     let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
     for &host in &hosts {
@@ -101,7 +101,7 @@ fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
 }
 
 fn received(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
-    let hosts = netbt_hosts(build, table.get("hosts")?);
+    let hosts = build.netbt_hosts(table.get("hosts")?);
     let to = table.optional("to", |node| destination(build, node))?;
     let sender = table.optional("sender", |node| build.host(node))?;
     let from = sender.and_then(|host| Some(build.plan.identity(host).ok()?.computer));
@@ -137,12 +137,6 @@ fn received(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
         found: Box::new(found),
     };
     Some(Condition::new(says, hosts, How::Each(each)))
-}
-
-fn netbt_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
-    let hosts = build.host_set(node);
-    hosts.iter().for_each(|&host| build.needs_netbt(host, node.span));
-    hosts
 }
 
 fn destination(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
