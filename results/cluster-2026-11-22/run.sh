@@ -3,13 +3,13 @@
 #
 #     cargo build --release
 #     results/cluster-2026-11-22/run.sh              # everything: about two hours on two cores
-#     TWO=500 FOUR=100 NT40=500 PLANTED=100 results/cluster-2026-11-22/run.sh coverage
+#     TWO=500 FOUR=100 NT40=500 results/cluster-2026-11-22/run.sh coverage
 #
-# Parts: planted, two, four, nt40, coverage. Tables go to out/cluster/*.md, sweeps to folders beside them.
+# Parts: two, four, nt40, coverage. Tables go to out/cluster/*.md, sweeps to folders beside them.
 set -euo pipefail
 winstorm=${WINSTORM:-target/release/winstorm}
 out=${OUT:-out/cluster}
-two=${TWO:-10000} four=${FOUR:-2000} nt40=${NT40:-10000} planted=${PLANTED:-400} seen=${COVERAGE:-200}
+two=${TWO:-10000} four=${FOUR:-2000} nt40=${NT40:-10000} seen=${COVERAGE:-200}
 mkdir -p "$out"
 
 # sweep NAME FILE SEEDS ARGUMENTS..: a sweep into a folder, with its time; failing runs are no error here.
@@ -29,29 +29,6 @@ failing() { tail -n +2 "$out/$1/failures.csv" | cut -d, -f2 | sort -nu; }
 rules() {
     sed -nE 's/.*[^a-z-]([a-z-]+) broken at.*/\1/p' "$out/$1/failures.csv" | sort | uniq -c |
         awk '{ printf "%s%s (%d)", n++ ? ", " : "", $2, $1 }'
-}
-
-# From every seed on: how many seeds until the first that fails. Median, 90 % and longest.
-distances() {
-    failing "$1" | awk -v n="$2" '
-        { for (s = last + 1; s <= $1; s++) d[++count] = $1 - s + 1; last = $1 }
-        END {
-            for (i = 2; i <= count; i++) { v = d[i]; for (j = i - 1; j > 0 && d[j] > v; j--) d[j + 1] = d[j]; d[j + 1] = v }
-            if (!count) { print "never | | "; exit }
-            printf "%d | %d | %d", d[int((count + 1) / 2)], d[int((count * 9 + 9) / 10)], d[count]
-        }'
-}
-
-planted_table() {
-    {
-        echo '| planted | failing seeds | first | median seeds to find it | 90 % | longest | rules broken (seeds) | time |'
-        echo '|---|---|---|---|---|---|---|---|'
-        for bug in nothing late-rearm restore-after-online keeps-earlier-record hasty-challenger no-locker-succession; do
-            sweep "planted-$bug" scenarios/cluster/planted-bugs.toml "$planted" --set "vary.planted=$bug"
-            echo "| $bug | $(failing "planted-$bug" | wc -l) of $planted | $(failing "planted-$bug" | head -n 1) |" \
-                "$(distances "planted-$bug" "$planted") | $(rules "planted-$bug") | $(cat "$out/planted-$bug.seconds") s |"
-        done
-    } | tee "$out/planted.md"
 }
 
 # One row: runs, those that failed, first seeds, rules, time.
@@ -119,10 +96,9 @@ coverage() {
     } | tee "$out/coverage.md"
 }
 
-for part in "${@:-planted coverage two four nt40}"; do
+for part in "${@:-coverage two four nt40}"; do
     for one in $part; do
         case $one in
-            planted) planted_table ;;
             two) swarm two swarm-two-nodes "$two" ;;
             four) swarm four swarm-four-nodes "$four" ;;
             nt40) swarm nt40 swarm-nt40 "$nt40" && quirks nt40 | tee "$out/nt40-quirks.md" ;;

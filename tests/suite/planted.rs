@@ -1,72 +1,175 @@
-//! A mistake that is planted into the cluster service is found, by the rule that is there for it; the same
-//! history without it breaks nothing. How many seeds a sweep takes to find each is in `results/`.
+//! The catalogue of planted mistakes, `tests/planted.toml`: it has every switch, each mistake is found by its
+//! rule, and `why` names most of them without knowing it. `docs/planted.md` is written from it by
+//! `WINSTORM_REFRESH_RULES=1 cargo test --test suite planted::`. Seeds and seconds are in `results/planted`.
 
 use crate::lab::digests::on_two_threads;
-use std::collections::BTreeSet;
-use std::path::Path;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::Verdict;
-use winstorm::scenario::load_file;
+use winstorm::explore::{Inquest, RunOptions, run};
+use winstorm::measure::{RunResult, Verdict, mentions};
+use winstorm::scenario::{Plan, load_file, schema};
 
-const SCENARIO: &str = "scenarios/cluster/planted-bugs.toml";
+const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
+const PAGE: &str = "docs/planted.md";
+/// What stands below this line of the page is generated.
+const MARK: &str =
+    "<!-- From here on written by tests/suite/planted.rs, from tests/planted.toml. -->\n";
 
-/// What a run with this mistake found: nothing, or the rule that was broken first.
-fn finds(planted: &str, seed: u64) -> Option<String> {
-    let overrides = [format!("vary.planted={planted}")];
-    let plan = load_file(Path::new(SCENARIO), &overrides).expect("the scenario is sound");
-    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    let result = run(SCENARIO, &Arc::new(plan), options).expect("the plan makes a world");
-    let failed = result.expectations.iter().find(|e| e.verdict == Verdict::Fail)?;
-    let rule = failed.detail.strip_prefix("rule ").unwrap_or(&failed.detail);
-    Some(rule.split(' ').next().unwrap_or_default().to_owned())
+/// The head of the catalogue says what the fields mean.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CatalogueEntry {
+    protocol: String,
+    what: String,
+    seen: String,
+    rule: String,
+    scenario: String,
+    seed: u64,
+    host: String,
+    object: String,
+    step: Vec<String>,
 }
 
-/// What is planted, a seed that finds it, and the rule that does.
-const FOUND: [(&str, u64, &str); 5] = [
-    // A watch that is armed after the save loses changes.
-    ("late-rearm", 1, "changes-are-saved"),
-    // Keys restored after the start come too late.
-    ("restore-after-online", 1, "restored-before-start"),
-    // A replay that keeps the earlier of two records loses what was confirmed.
-    ("keeps-earlier-record", 4, "nothing-committed-lost"),
-    // A challenger that does not wait takes the quorum from a live owner.
-    ("hasty-challenger", 1, "one-holder"),
-    // Survivors part when nobody finishes what the locker began.
-    ("no-locker-succession", 2, "update-order"),
-];
+impl CatalogueEntry {
+    fn is_named_in(&self, text: &str) -> bool {
+        let text = text.to_lowercase();
+        let has = |word: &String| text.contains(&word.to_lowercase());
+        mentions(&text, &self.host.to_lowercase()) && has(&self.object) && self.step.iter().any(has)
+    }
+}
+
+fn catalogue() -> BTreeMap<String, CatalogueEntry> {
+    let text = fs::read_to_string("tests/planted.toml").expect("the catalogue is there");
+    toml::from_str(&text).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn run_with(planted: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) {
+    let plan = load_file(Path::new(scenario), &[format!("vary.planted={planted}")]);
+    let plan = Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")));
+    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
+    let result = run(scenario, &plan, options).expect("the plan makes a world");
+    (plan, result)
+}
+
+/// The words that any key `planted` takes, in a part of the schema.
+fn switches(schema: &Value) -> BTreeSet<String> {
+    let own = schema["planted"]["items"]["enum"].as_array().into_iter().flatten();
+    let below = schema.as_object().into_iter().flat_map(|table| table.values());
+    let below = below.chain(schema.as_array().into_iter().flatten()).flat_map(switches);
+    own.filter_map(Value::as_str).map(String::from).chain(below).collect()
+}
 
 #[test]
-fn each_is_found_by_its_rule_and_nothing_without_it() {
-    let without: BTreeSet<u64> = FOUND.iter().map(|(_, seed, _)| *seed).collect();
-    let mut runs: Vec<(&str, u64, Option<&str>)> =
-        without.into_iter().map(|seed| ("nothing", seed, None)).collect();
-    runs.extend(FOUND.map(|(planted, seed, rule)| (planted, seed, Some(rule))));
-    on_two_threads(&runs, |&(planted, seed, rule)| {
-        assert_eq!(finds(planted, seed).as_deref(), rule, "{planted}: seed {seed}");
+fn the_catalogue_has_every_switch_and_no_other() {
+    let schema = serde_json::from_str(&schema()).expect("the schema is JSON");
+    assert_eq!(switches(&schema), catalogue().into_keys().collect());
+}
+
+#[test]
+fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
+    let all = catalogue();
+    for (name, it) in &all {
+        let served = all.values().filter(|other| other.scenario == it.scenario).count();
+        let plan = load_file(Path::new(&it.scenario), &[]).expect("the scenario is sound");
+        assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", it.scenario);
+        assert!((1..=1000).contains(&it.seed) && (1..=3).contains(&it.step.len()), "{name}");
+    }
+    assert!(all.len() >= 20, "only {}", all.len());
+    assert_eq!(BTreeSet::from_iter(all.values().map(|it| &*it.protocol)), PROTOCOLS.into());
+}
+
+#[test]
+fn each_is_found_by_its_rule() {
+    on_two_threads(&Vec::from_iter(catalogue()), |(name, it)| {
+        let (_, result) = run_with(name, &it.scenario, it.seed);
+        let rule =
+            result.first_failure().and_then(|failure| failure.breach.as_ref()?.rule.as_ref());
+        assert_eq!(rule, Some(&it.rule), "{name}, seed {}", it.seed);
     });
 }
 
-/// The text of the scenario without what it expects.
-fn expecting_nothing() -> String {
-    let text = std::fs::read_to_string(SCENARIO).expect("the scenario is there");
-    let from = text.find("[[expect]]").expect("it expects something");
-    let until = text.find("[vary.planted]").expect("it plants something");
-    let without = format!("{}{}", &text[..from], &text[until..]);
-    assert!(!without.contains("violation") && !without.contains("[[expect]]"), "{without}");
-    without
+#[test]
+fn the_same_seeds_pass_with_nothing_planted() {
+    let runs = BTreeSet::from_iter(catalogue().into_values().map(|it| (it.scenario, it.seed)));
+    on_two_threads(&Vec::from_iter(runs), |(scenario, seed)| {
+        let (_, result) = run_with("nothing", scenario, *seed);
+        assert_eq!(result.verdict(), Verdict::Pass, "{scenario}, seed {seed}");
+    });
+}
+
+#[test]
+fn why_names_three_quarters_in_its_three_lines() {
+    let all = Vec::from_iter(catalogue());
+    let missed = on_two_threads(&all, |(name, it)| {
+        let (plan, result) = run_with(name, &it.scenario, it.seed);
+        let failure = result.first_failure().unwrap_or_else(|| panic!("{name} is not found"));
+        let inquest = Inquest::new(&plan, &result, failure, &|| false).expect("it has failed");
+        let brief = inquest.why().expect("the run can be repeated").brief;
+        let lines =
+            String::from_iter(brief.iter().take(3).map(|it| format!("  {} {}\n", it.who, it.says)));
+        let wanted = format!("{name}: {}, {}, {:?}", it.host, it.object, it.step);
+        (!it.is_named_in(&lines)).then(|| format!("{wanted} are not all in\n{lines}"))
+    });
+    let missed = Vec::from_iter(missed.into_iter().flatten());
+    println!("{}", missed.concat());
+    assert!(missed.len() * 4 <= all.len(), "{} of {} are not named", missed.len(), all.len());
+}
+
+fn files_below(path: PathBuf) -> Vec<PathBuf> {
+    let Ok(folder) = fs::read_dir(&path) else { return vec![path] };
+    folder.flat_map(|entry| files_below(entry.expect("it can be read").path())).collect()
+}
+
+#[test]
+fn who_judges_explains_or_serves_knows_nothing_of_them() {
+    let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
+    let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
+    let words =
+        Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(["planted".into()]));
+    let mut files = files_below("src".into());
+    files.retain(|file| blind.iter().any(|part| file.to_string_lossy().contains(part)));
+    assert!(files.len() > blind.len());
+    for file in files {
+        let text = fs::read_to_string(&file).expect("a text").to_lowercase();
+        assert_eq!(words.iter().find(|word| text.contains(*word)), None, "{}", file.display());
+    }
+}
+
+#[test]
+fn the_page_is_current() {
+    let (all, old) = (catalogue(), fs::read_to_string(PAGE).expect("the page is there"));
+    let mut new = format!("{}{MARK}", old.split_once(MARK).expect("it has its mark").0);
+    for protocol in PROTOCOLS {
+        new += &format!("\n## In {protocol}\n");
+        for (name, it) in all.iter().filter(|(_, it)| it.protocol == protocol) {
+            let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
+            new += &format!(
+                "\n### {name}\n\n{what}\n\n- In the field: {seen}\n- Caught by the rule `{rule}`: \
+                 `winstorm why {scenario} --seed {seed} --set vary.planted={name}`\n\
+                 - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
+                step.join("` or `")
+            );
+        }
+    }
+    match std::env::var_os("WINSTORM_REFRESH_RULES") {
+        Some(_) => fs::write(PAGE, new).expect("the page can be written"),
+        None => assert!(old == new, "{PAGE} is out of date: see the top of this file"),
+    }
 }
 
 /// Whoever writes a scenario need not know the rules: one that is broken fails it, asked for or not.
 #[test]
-fn a_broken_rule_fails_a_scenario_that_expects_nothing() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let file = folder.path().join("expects-nothing.toml");
-    std::fs::write(&file, expecting_nothing()).expect("a new file");
+fn a_broken_rule_fails_a_scenario_that_does_not_ask_for_it() {
+    let it = &catalogue()["late-rearm"];
+    assert!(!fs::read_to_string(&it.scenario).expect("it is there").contains("violation"));
     for (planted, code) in [("nothing", 0), ("late-rearm", 1)] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        command.arg("run").arg(&file).args(["--seed", "1", "--set"]);
+        command.args(["run", &it.scenario, "--seed", &it.seed.to_string(), "--set"]);
         let output =
             command.arg(format!("vary.planted={planted}")).output().expect("the program starts");
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
