@@ -15,8 +15,11 @@ use std::collections::BTreeMap;
 
 /// Twice the time after which a candidate gives up: thirty frames, three seconds apart.
 const OVERDUE_AFTER: SimDuration = SimDuration::from_mins(3);
-/// A candidate that is not contradicted for so long has won, or is gone: five of the longest delays.
-const OVER_AFTER: SimDuration = SimDuration::from_secs(15);
+/// A candidate that is not contradicted for so long has won, or is out: five of the longest delays.
+const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
+/// When all have given up, a round that begins within this time goes on with the same election. Chosen:
+/// backups without a master call again within a minute.
+const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
 /// Pairs of rivals that are kept of one election.
 const PAIRS_MAX: usize = 4096;
 
@@ -26,8 +29,9 @@ pub(super) struct OpenElections(BTreeMap<Electorate, OpenElection>);
 #[derive(Default)]
 struct OpenElection {
     began: SimTime,
-    until: SimTime,
-    /// Since it is overdue: by a candidate's name and its rival's, who took itself for the better.
+    /// When somebody last stood against a rival.
+    latest: Option<SimTime>,
+    /// In this round, once overdue: by a candidate's name and its rival's, who took itself for the better.
     outranks: BTreeMap<[NetbiosName; 2], HostRef>,
     is_told: bool,
 }
@@ -45,10 +49,13 @@ impl OpenElections {
         }
         let ElectionTurn::Outranks(rival, _) = turn else { return None };
         let open = self.0.entry(there.clone()).or_default();
-        if open.until <= at {
+        let silence = open.latest.map_or(RESUMED_WITHIN, |latest| at.since(latest));
+        if silence >= RESUMED_WITHIN {
             *open = OpenElection { began: at, ..OpenElection::default() };
+        } else if silence >= ROUND_GAP {
+            open.outranks.clear();
         }
-        open.until = at + OVER_AFTER;
+        open.latest = Some(at);
         if open.is_told || at < open.began + OVERDUE_AFTER {
             return None;
         }
