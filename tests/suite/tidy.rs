@@ -75,6 +75,7 @@ const BANNED: [Ban; 12] = [
         why: "wall time must not reach a run",
         allowed: &[
             ("cli/run.rs", "how long the run took here, shown and never used"),
+            ("cli/shrink.rs", "a budget decides how much is tried, and nothing in a run"),
             ("cli/sweep.rs", "a budget decides how many runs there are, and nothing in one"),
             ("report/pcapng.rs", "the capture library takes its time stamps as a `Duration`"),
             ("serve/ask.rs", "a person waits in real time"),
