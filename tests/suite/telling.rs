@@ -14,7 +14,7 @@ fn shown(result: &RunResult) -> [(&'static str, String); 4] {
     [
         ("terminal", report::text(result, &Extras::default(), Style { colour: false, width: 400 })),
         ("timeline", report::timeline(result)),
-        ("page", report::page(result, &report::charts(result))),
+        ("page", report::page(result, None, &report::charts(result))),
         ("JSON", report::json(result, None)),
     ]
 }
