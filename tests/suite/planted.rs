@@ -129,8 +129,10 @@ fn files_below(path: PathBuf) -> Vec<PathBuf> {
 fn who_judges_explains_or_serves_knows_nothing_of_them() {
     let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
+    // To the switches and the catalogue. `shrink` may know that scenarios have such a key.
+    let ways = [".planted", ".makes(", "planted.toml"];
     let words =
-        Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(["planted".into()]));
+        Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
     let mut files = files_below("src".into());
     files.retain(|file| blind.iter().any(|part| file.to_string_lossy().contains(part)));
     assert!(files.len() > blind.len());
