@@ -65,9 +65,9 @@ def shrunk(run, file):
     result = json.loads(winstorm("run", file, "--format", "json")) if file.exists() else {}
     if result.get("verdict") != "fail":
         return {"seconds": seconds}
-    hosts = int(re.search(r"(\d+) hosts?\b", winstorm("check", file))[1])
+    counts = {word: int(n) for n, word in re.findall(r"(\d+) (host|fault)s?\b", winstorm("check", file))}
     lines = len(file.read_text().splitlines())
-    return {"faults": len(result["faults"]), "hosts": hosts, "lines": lines, "seconds": seconds}
+    return {"faults": counts.get("fault", 0), "hosts": counts["host"], "lines": lines, "seconds": seconds}
 
 
 def measured(name, entry):
