@@ -71,7 +71,7 @@ def follow_a_look_up(page):
     page.keyboard.type("---")
     assert page.locator(".row").count() > 10 * near, "zooming out shows more"
     assert not page.evaluate(OVERLAPS)
-    page.add_style_tag(content="h1 { margin-bottom: -1.5rem }")
+    page.add_style_tag(content="h1 + p { margin-top: -2rem }")
     assert page.evaluate(OVERLAPS), "an overlap that is planted is found"
 
 

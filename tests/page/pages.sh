@@ -19,7 +19,6 @@ make cluster 1 run scenarios/cluster/swarm-two-nodes.toml --set 'cluster.mars.pl
 make browsers 0 run scenarios/browser/three-subnets.toml
 make dhcp 0 run scenarios/dhcp/server-dies.toml
 make storm 0 run scenarios/storms/monday-morning.toml
-make sweep 0 sweep scenarios/basics/two-hosts.toml --seeds 1..12 --exit-zero \
-    --vary 'subnet.office={network="10.1.0.0/24",loss="1%"},{network="10.1.0.0/24",loss="20%"}' \
-    --vary duration=1h,2h
+make sweep 0 sweep scenarios/cluster/crash-loses-last-change.toml --seeds 1..10 --exit-zero \
+    --vary cluster.mars.checkpoint_save_delay=10s,500ms,30s --vary cluster.mars.heartbeat=1200ms,3s
 PYTHONPATH=$target/playwright python3 tests/page/look.py out/pages/shots "${pages[@]}"

@@ -21,7 +21,7 @@ fn run(arguments: &[&str]) -> Output {
 }
 
 /// Runs it and holds its exit code against the one expected.
-fn expect_code(code: i32, arguments: &[&str]) -> Output {
+pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
     let output = run(arguments);
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}{said}", stdout(&output));
@@ -29,11 +29,11 @@ fn expect_code(code: i32, arguments: &[&str]) -> Output {
     output
 }
 
-fn stdout(output: &Output) -> String {
+pub fn stdout(output: &Output) -> String {
     String::from_utf8(output.stdout.clone()).expect("text")
 }
 
-fn stderr(output: &Output) -> String {
+pub fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("text")
 }
 

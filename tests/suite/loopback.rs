@@ -384,6 +384,16 @@ fn planted_changes_are_noticed(folder: &Folder, recording: &[u8]) {
         let output = program(&["replay", &shown]).output().expect("it starts");
         assert!(!output.status.success(), "byte {at} of {} went unnoticed", recording.len());
     }
+    // One of another version of the program is said to be; one of another format is refused.
+    let version =
+        recording.windows(11).position(|it| it == br#""program":""#).expect("a header") + 11;
+    for (at, said) in
+        [(version, "made this recording; this is"), (15, "the recording has format 57")]
+    {
+        fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
+        let output = program(&["replay", &shown]).output().expect("it starts");
+        assert!(String::from_utf8_lossy(&output.stderr).contains(said), "{output:?}");
+    }
     // What is cut off ends early, and that is said.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
     let output = program(&["replay", &shown]).output().expect("it starts");

@@ -1,0 +1,240 @@
+//! `why`, `diff` and `when`, on failures whose causes are known because they were staged.
+
+use crate::cli::{expect_code, stderr, stdout};
+use crate::lab;
+use serde_json::Value;
+use winstorm::base::{Fork, SimDuration, SimTime};
+use winstorm::explore::{self, RunOptions, TraceLine};
+
+/// A desk that needs its one server, and a printer that nobody needs.
+const OFFICE: &str = r#"
+title = "office"
+duration = "20min"
+subnet.office = "10.1.0.0/24"
+host.wins = { on = "office", wins = true }
+host.files = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
+host.printer = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
+host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "p" } }
+step = [{ at = "12min", lookup = { host = "desk", name = "files" } }]
+"#;
+const FINDS: &str =
+    r#"expect = [{ always = "the desk finds files", lookup_success = { at_least = "100%" } }]"#;
+const OUTAGE: &str = r#"fault = [
+    { at = "10min", lasts = "5min", power_cut = "wins" },
+    { at = "11min", lasts = "5min", power_cut = "printer" },
+]"#;
+const BY_LOT: &str = r#"fault = [{ at = "7min", lasts = "8min", power_cut = "one of *in*" }]"#;
+
+/// Runs a command on the office with these further lines; gives all that it said.
+fn ask(code: i32, command: &[&str], more: &[&str]) -> String {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("office.toml");
+    std::fs::write(&file, OFFICE.to_string() + &more.join("\n")).expect("written");
+    let output = expect_code(code, &[command, &[file.to_str().expect("text")]].concat());
+    stdout(&output) + &stderr(&output)
+}
+
+fn json(command: &[&str], more: &[&str]) -> Value {
+    let said = ask(0, &[command, &["--format", "json"]].concat(), more);
+    serde_json::from_str(said.lines().next().expect("a line")).expect("JSON")
+}
+
+fn lines(reasons: &Value) -> String {
+    let line = |it: &Value| format!("{} {}\n", it["who"], it["says"]).replace('"', "");
+    reasons.as_array().expect("a list").iter().map(line).collect()
+}
+
+#[track_caller]
+fn says(text: &str, parts: &[&str]) {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    parts.iter().for_each(|part| assert!(text.contains(part), "no `{part}` in: {text}"));
+}
+
+fn failing_seed() -> String {
+    let text = [OFFICE, BY_LOT, FINDS].join("\n");
+    (1..)
+        .find(|&seed| lab::run_seed(&text, seed).first_failure().is_some())
+        .expect("a seed")
+        .to_string()
+}
+
+#[test]
+fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed() {
+    let why = json(&["why"], &[OUTAGE, FINDS]);
+    let brief = lines(&why["brief"]);
+    assert_eq!(brief.lines().count(), 3, "{brief}");
+    says(&brief, &["desk gives up its look-up of FILES<20>", "deadline expired", "which is lost"]);
+    says(
+        brief.lines().last().expect("three"),
+        &["fault", "wins", "for 5 min", "without it this does not fail"],
+    );
+    assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
+    let full = lines(&json(&["why", "--full"], &[OUTAGE, FINDS])["chain"]);
+    says(&full, &["printer", "this fails without it too", "wins registers FILES<20>"]);
+    says(
+        &ask(1, &["run"], &[OUTAGE, FINDS]),
+        &brief.lines().chain(["winstorm why"]).collect::<Vec<_>>(),
+    );
+}
+
+#[test]
+fn a_message_that_is_late_says_how_late() {
+    let pause = r#"fault = [{ at = "11min 59s", lasts = "2s", pause = "wins" }]"#;
+    let quick = r#"expect = [{ always = "it is quick", measure = { name = "lookup.time", at_most = "500ms" } }]"#;
+    let why = json(&["why"], &[pause, quick]);
+    says(
+        &lines(&why["brief"]),
+        &["a query for FILES<20>, which takes 1s", "without it this does not fail"],
+    );
+    assert_eq!(
+        why["time_ns"].as_u64().map(|ns| ns / 1_000_000_000),
+        Some(721),
+        "when the measure broke"
+    );
+}
+
+#[test]
+fn a_goal_says_what_it_was_waiting_for() {
+    let goal = r#"expect = [{ goal = "known", server_knows = { server = "wins", name = "printer" }, within = "5min" }]"#;
+    let apart = r#"fault = [{ at = "10s", lasts = "9min", partition = ["wins", "printer"] }]"#;
+    let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
+    says(
+        brief.lines().next().expect("a line"),
+        &["the goal is waiting for", "wins", "PRINTER<20>"],
+    );
+    says(&brief, &["partition", "without it this does not fail"]);
+}
+
+#[test]
+fn the_nearest_run_lacks_the_one_fault_that_matters() {
+    let diff = json(&["diff"], &[OUTAGE, FINDS]);
+    assert_eq!(diff["other"]["without"]["hit"], "wins");
+    let rows = diff["rows"].as_array().expect("rows");
+    assert_eq!(rows[0][0], rows[0][1], "the last moment that they share");
+    let only = |side: usize| {
+        lines(
+            &rows
+                .iter()
+                .filter(|row| row[1 - side].is_null())
+                .map(|row| row[side].clone())
+                .collect(),
+        )
+    };
+    assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
+    says(&only(0), &["desk gives up"]);
+    says(&only(1), &["desk finds FILES<20>"]);
+    says(
+        &ask(0, &["diff"], &[OUTAGE, FINDS]),
+        &["PASS the same seed without this fault", " < ", " > "],
+    );
+}
+
+#[test]
+fn without_faults_the_nearest_run_is_another_seed() {
+    let late = ["diff", "--set", "host.wins.boot=1s..19min", "--seed"];
+    let text =
+        [&OFFICE.replace("wins = true", "wins = true, boot = \"1s..19min\""), FINDS].join("\n");
+    let seed =
+        (1..).find(|&seed| lab::run_seed(&text, seed).first_failure().is_some()).expect("a seed");
+    let diff = json(&[&late[..], &[&seed.to_string()]].concat(), &[FINDS]);
+    let other = diff["other"]["seed"].as_u64().expect("a seed");
+    assert!(
+        lab::run_seed(&text, other).first_failure().is_none() && diff["rows"][1].is_array(),
+        "{diff}"
+    );
+}
+
+#[test]
+fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
+    let out = tempfile::tempdir().expect("a folder");
+    let command = [
+        "when",
+        "--seed",
+        &failing_seed(),
+        "--moments",
+        "4",
+        "--out",
+        out.path().to_str().expect("text"),
+    ];
+    let curve = json(&command, &[BY_LOT, FINDS]);
+    let [from, until] =
+        [0, 1].map(|end| curve["born_ns"][end].as_u64().expect("a time") / 1_000_000);
+    assert!(from < 420_000 && 420_000 <= until && until - from < 1_000, "{curve}");
+    assert!(
+        (7..=23).contains(&curve["points"][0]["failed"].as_u64().expect("a count")),
+        "one of two: {curve}"
+    );
+    assert_eq!(curve["certain_from_ns"], curve["born_ns"][1]);
+    assert!(out.path().join("charts/when.png").is_file());
+}
+
+#[test]
+fn a_fork_keeps_the_past_and_draws_the_future_anew() {
+    let luck =
+        "[[fault]]\nevery = \"1min..9min\"\nlasts = \"1min..9min\"\nreboot = \"one of desk-*\"";
+    let plan = lab::plan(&format!("{}{luck}", lab::SITES));
+    let at = SimTime::ZERO + SimDuration::from_mins(20);
+    let history = |fork| {
+        let mut told = Vec::new();
+        let mut keep = |line: &TraceLine<'_>| told.extend(line.incidents.iter().cloned());
+        let options = RunOptions {
+            fork,
+            until: Some(SimTime(2 * at.0)),
+            tracers: vec![&mut keep],
+            ..RunOptions::default()
+        };
+        explore::run("fork", &plan, options).expect("a world");
+        told.into_iter().partition::<Vec<_>, _>(|incident| incident.at <= at)
+    };
+    let [plain, one, other, again] =
+        [Fork::default(), Fork::new(at, 0), Fork::new(at, 1), Fork::default()].map(history);
+    assert!(plain.0 == one.0 && plain.0 == other.0 && plain == again);
+    assert!(plain.1 != one.1 && one.1 != other.1);
+}
+
+#[test]
+fn a_seed_that_passes_and_a_scenario_that_always_fails_are_said_to() {
+    for command in ["why", "diff", "when"] {
+        says(&ask(1, &[command], &[FINDS]), &["seed 1 does not fail", "--until-failure"]);
+    }
+    let never = [
+        OUTAGE,
+        r#"expect = [{ always = "quiet", measure = { name = "net.packets", at_least = 9999 } }]"#,
+    ];
+    says(&ask(0, &["why"], &never), &["no fault is to blame"]);
+    says(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);
+    says(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
+    says(&ask(2, &["why", "--failure", "loud"], &never), &["what fails is `quiet`"]);
+    says(&ask(2, &["diff", "--with", "1"], &never), &["the same run"]);
+}
+
+#[test]
+fn show_has_the_state_of_its_moment() {
+    let at = |time| json(&["show", "--at", time], &[OUTAGE]);
+    let (before, during, after) = (at("00:09"), at("00:10:30"), at("00:15"));
+    says(&before["tables"]["WINS records"].to_string(), &["FILES<20>", "active"]);
+    says(&before["tables"]["names held"].to_string(), &["DESK<00>", "registered with wins"]);
+    assert_eq!(before["tables"]["queues"][0]["changes"], "0");
+    assert!(
+        during["tables"]["WINS records"].is_null()
+            && during["tables"]["hosts"][0]["state"] == "off"
+    );
+    let faults = [before, during, after].map(|state| state["faults"].to_string());
+    assert_eq!(faults, ["[]", r#"["power_cut wins"]"#, r#"["power_cut printer"]"#]);
+    assert!(!ask(0, &["show", "--host", "desk"], &[]).contains("printer"));
+    says(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `desk`"]);
+    says(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20min"]);
+    for (scenario, parts) in [
+        ("cluster/crash-loses-last-change", &["cluster groups", "count online", "Count = "]),
+        ("dhcp/server-dies", &["leases given", "leases held", "renews"]),
+        ("browser/master-dies", &["master browser", "browse lists", "announcement"]),
+    ] {
+        says(
+            &stdout(&expect_code(
+                0,
+                &["show", &format!("scenarios/{scenario}.toml"), "--at", "9min"],
+            )),
+            parts,
+        );
+    }
+}

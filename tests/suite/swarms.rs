@@ -1,0 +1,168 @@
+//! Swarms: families, budgets, healing; and sweeps that end by a budget and say what they reached.
+
+use crate::cli::{expect_code, stderr, stdout};
+use crate::lab::{figure, run_seed};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use winstorm::measure::{FaultSpan, RunResult, Verdict};
+
+fn pair(swarm: &str) -> String {
+    format!(
+        r#"
+title = "a pair"
+duration = "30min"
+subnet.office = "10.1.0.0/24"
+host.wins-a = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-b"], pull_interval = "2min" }} }}
+host.wins-b = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-a"], pull_interval = "2min" }} }}
+host."desk-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b"], node_type = "p" }} }}
+workload.day.lookups = {{ hosts = "desk-1", names = ["desk-2"], every = "30s", from = "4min", cache = false }}
+fault = [
+    {{ at = "5min", every = "1min..3min", lasts = "1min..4min", power_cut = "one of wins-*" }},
+    {{ at = "5min", slow_disk = {{ hosts = "wins-a", factor = 2 }} }},
+    {{ at = "6min", lasts = "1s", pause = "desk-2", family = "naps" }},
+]
+expect = [
+    {{ always = "found", lookup_success = {{ at_least = "80%" }} }},
+    {{ goal = "agreed", databases_agree = ["wins-a", "wins-b"], after = "heal", within = "9min" }},
+]
+[swarm]
+heal_at = "20min"
+{swarm}"#
+    )
+}
+
+const ONE_AT_A_TIME: &str = "odds = \"100%\"\nbudget = [{ hosts = \"wins-*\", at_once = 1 }]\n";
+
+/// The same without the slow disk, which would be a fault of a server all the time.
+fn cuts(swarm: &str) -> String {
+    pair(swarm).lines().filter(|line| !line.contains("slow_disk")).collect::<Vec<_>>().join("\n")
+}
+
+fn are_both_down(result: &RunResult) -> bool {
+    let of = |host: &'static str| result.faults.iter().filter(move |fault| fault.hit == host);
+    of("wins-a").any(|a| of("wins-b").any(|b| a.from < b.until && b.from < a.until))
+}
+
+#[test]
+fn seeds_have_whole_families_and_all_of_them_heal() {
+    let mut mixes = BTreeSet::new();
+    for seed in 1..=12 {
+        let [some, all] = ["", "odds = \"100%\""].map(|swarm| run_seed(&pair(swarm), seed));
+        let on = some.swarm.expect("a swarm").on;
+        let family = |fault: &FaultSpan| {
+            fault.name.split(' ').next().map(|it| it.replace('_', "-").replace("pause", "naps"))
+        };
+        let kept: Vec<_> = all
+            .faults
+            .iter()
+            .filter(|fault| on.contains(&family(fault).expect("a name")))
+            .collect();
+        assert!(
+            kept.len() == some.faults.len()
+                && kept.iter().zip(&some.faults).all(|(a, b)| a.is_like(b)),
+            "{seed}"
+        );
+        assert!(
+            all.faults.iter().all(|fault| fault.until <= 1200.0),
+            "the slow disk has no end of its own"
+        );
+        assert_eq!(all.expectations[1].verdict, Verdict::Pass);
+        mixes.insert(on);
+    }
+    assert!(mixes.len() >= 5, "{mixes:?}");
+}
+
+#[test]
+fn a_budget_withholds_or_leaves_only_safety() {
+    let free = |seed| run_seed(&cuts("odds = \"100%\""), seed);
+    let seed = (1..40).find(|&seed| free(seed).verdict() == Verdict::Fail).expect("bad luck");
+    let kept = run_seed(&cuts(ONE_AT_A_TIME), seed);
+    assert!(
+        are_both_down(&free(seed))
+            && !are_both_down(&kept)
+            && figure(&kept, "swarm.withheld") > 0.0
+    );
+    assert_eq!(kept.verdict(), Verdict::Pass, "{:?}", kept.expectations);
+    let short = run_seed(&cuts("odds = \"100%\"\nbudget = [{ lasts = \"2min\" }]"), seed);
+    assert!(short.faults.iter().all(|fault| fault.until - fault.from <= 120.0));
+    let text = cuts(&format!("{ONE_AT_A_TIME}beyond = \"safety-only\""));
+    let beyond = run_seed(&text, seed);
+    assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::NotJudged));
+    assert!(beyond.swarm.expect("a swarm").in_words().contains("only safety is judged"));
+    let safety = text
+        .replace("goal = \"agreed\"", "never = \"agreed\"")
+        .replace("after = \"heal\", within = \"9min\"", "from = \"heal\"");
+    assert_eq!(run_seed(&safety, seed).verdict(), Verdict::Fail);
+}
+
+#[test]
+fn what_a_swarm_cannot_mean_is_refused() {
+    for (text, said) in [
+        (pair("always = [\"nap\"]"), "did you mean `naps`"),
+        (pair("budget = [{ hosts = \"wins-*\" }]"), "limits nothing"),
+        (pair("beyond = \"withhold\""), "no budget to go beyond"),
+        (pair("").replace("\"20min\"", "\"6min\""), "would begin only after this"),
+        (pair("").replace("\"heal\"", "\"1min\""), "nothing has to converge"),
+        (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "only a swarm has families"),
+    ] {
+        let mistakes =
+            winstorm::scenario::load("swarm", &text, &[], &|_| Err(String::new())).expect_err(said);
+        assert!(mistakes.to_string().contains(said), "{mistakes}");
+    }
+}
+
+/// Sweeps a text; gives what was said, the summary and the page.
+fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [file, out] =
+        ["pair.toml", "out"].map(|name| folder.path().join(name).display().to_string());
+    std::fs::write(&file, text).expect("written");
+    let output =
+        expect_code(0, &[&["sweep", &file, "--exit-zero", "--out", &out], options].concat());
+    let read = |name| std::fs::read_to_string(format!("{out}/{name}")).expect("a file");
+    (
+        stdout(&output) + &stderr(&output),
+        serde_json::from_str(&read("summary.json")).expect("JSON"),
+        read("report.html"),
+    )
+}
+
+#[test]
+fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached() {
+    let text = pair("odds = \"1/1000000\"\nalways = [\"naps\"]");
+    let (said, summary, _) =
+        sweep(&text, &["--budget", "1ns", "--vary", "duration=30min,31min,32min"]);
+    assert_eq!(
+        (&summary["runs"], &summary["planned"], &summary["seeds"][1]),
+        (&3.into(), &3.into(), &1.into())
+    );
+    let (reached, never) = said.split_once("never reached").expect("that");
+    assert!(reached.contains("naps: faults (3)") && never.contains("power cut: faults"), "{said}");
+    assert!(said.contains("the budget is spent after seed 1"), "{said}");
+    let first = (1..).find(|&seed| run_seed(&pair(""), seed).verdict() == Verdict::Fail);
+    let (said, summary, _) = sweep(&pair(""), &["--seeds", "1..1000", "--until-failure"]);
+    assert!(summary["runs"].as_u64() == first && said.contains("winstorm why"), "{said}");
+}
+
+#[test]
+fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
+    let options = [
+        "--seeds",
+        "1..12",
+        "--vary",
+        "swarm.odds=15%,100%",
+        "--vary",
+        "swarm.heal_at=10min,20min",
+    ];
+    let (_, summary, page) = sweep(&cuts("odds = \"50%\""), &options);
+    let section = |title: &str| {
+        page.split("<h2").find(|part| part.contains(&format!("{title}</h2>"))).expect(title)
+    };
+    let failed = summary["results"][3]["failed"].as_f64().expect("a count");
+    let hottest =
+        format!("0.60)\">{}</td>", winstorm::measure::figures::value(failed * 100.0 / 12.0, "%"));
+    assert!(section("Heat maps: swarm.odds and swarm.heal_at").contains(&hottest), "{hottest}");
+    assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");
+    assert!(section("Charts").contains("difference on the same seed"));
+    assert!(section("Compared on the same seeds").contains("<td class=\"n\">+"));
+}

@@ -1,0 +1,209 @@
+//! What `--trace` writes keeps to `docs/trace.md` and to the rules of Perfetto; what the page draws is what
+//! happened.
+
+use crate::cli::expect_code;
+use crate::lab;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+use winstorm::base::{SimDuration, SimTime};
+use winstorm::explore::{self, ExcerptTaker, RunOptions, TraceLine, packet_in_words};
+use winstorm::net::Postmark;
+use winstorm::scenario::{Plan, load_file};
+
+const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
+
+fn shipped(name: &str) -> Arc<Plan> {
+    Arc::new(load_file(Path::new(&format!("scenarios/{name}.toml")), &[]).expect("a plan"))
+}
+
+fn minutes(n: u64) -> SimTime {
+    SimTime::ZERO + SimDuration::from_mins(n)
+}
+
+#[test]
+fn both_traces_keep_to_their_formats() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [file, out] =
+        ["sites.toml", "out"].map(|name| folder.path().join(name).display().to_string());
+    std::fs::write(&file, lab::SITES.to_string() + OUTAGE).expect("written");
+    expect_code(0, &["run", &file, "--until", "25min", "--trace", "--out", &out]);
+    let read = |name| std::fs::read_to_string(format!("{out}/{name}")).expect("a file");
+    let events: Vec<Value> = read("events.jsonl")
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect();
+    let all =
+        |key: &'static str| events.iter().flat_map(move |event| event[key].as_array()).flatten();
+    documented(&events);
+    let sent: BTreeSet<_> = all("sends").map(|it| it["message"].as_u64()).collect();
+    assert!(all("takes").chain(all("loses")).all(|it| sent.contains(&it["message"].as_u64())));
+    assert!(all("sends").any(|it| it["says"] == "the answer that FILES<20> is at 10.1.0.50"));
+    assert!(all("incidents").any(|it| it["by"] == "wins-a" && it["says"] == "loses power"));
+    let transactions: BTreeSet<_> =
+        all("sends").filter_map(|it| it["transaction"].as_str()).collect();
+    let trace: Value = serde_json::from_str(&read("trace.perfetto.json")).expect("JSON");
+    fit_for_perfetto(
+        trace["traceEvents"].as_array().expect("events"),
+        all("takes").count(),
+        transactions.len(),
+    );
+}
+
+/// The keys are those of the table in the documentation, no more and no fewer.
+fn documented(events: &[Value]) {
+    let mut keys = BTreeSet::new();
+    for (key, value) in events.iter().flat_map(|event| event.as_object().expect("an object")) {
+        let inner = value.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
+        keys.extend(inner.map(|(inner, _)| format!("{key}[].{inner}")).chain([key.clone()]));
+    }
+    let docs = std::fs::read_to_string("docs/trace.md").expect("the page");
+    let cells = docs.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());
+    assert_eq!(
+        keys,
+        cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(String::from).collect()
+    );
+}
+
+fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
+    let of = |phase: &'static str| events.iter().filter(move |event| event["ph"] == phase);
+    let ns = |micros: &Value| (micros.as_f64().expect("a time") * 1000.0).round() as u64;
+    let track = |event: &Value| ["pid", "tid"].map(|key| event[key].as_u64().expect(key));
+    let mut tracks: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
+    for slice in of("X") {
+        assert!(
+            tracks
+                .entry(track(slice))
+                .or_default()
+                .insert(ns(&slice["ts"]), ns(&slice["dur"]))
+                .is_none()
+        );
+    }
+    for slices in tracks.values() {
+        assert!(
+            slices
+                .iter()
+                .zip(slices.keys().skip(1))
+                .all(|((at, length), next)| at + length <= *next),
+            "overlap"
+        );
+    }
+    let names: BTreeMap<_, _> = of("M")
+        .filter(|it| it["name"] == "thread_name")
+        .map(|it| (track(it), &it["args"]["name"]))
+        .collect();
+    assert!(tracks.keys().eq(names.keys()), "every track has a name");
+    assert!(
+        lab::plan(lab::SITES)
+            .hosts
+            .iter()
+            .all(|host| names.values().any(|name| **name == host.name))
+    );
+    let alone =
+        of("X").filter(|slice| slice["cat"] == "transaction" && tracks[&track(slice)].len() == 1);
+    assert!(alone.count() >= transactions && transactions > 50);
+    let fault = of("X").find(|slice| slice["cat"] == "fault").expect("the outage");
+    assert_eq!(
+        [ns(&fault["ts"]), ns(&fault["dur"])],
+        [minutes(15).0, minutes(3).0],
+        "from the start of the run"
+    );
+    assert_eq!(
+        (of("s").map(|it| it["id"].as_u64()).collect::<BTreeSet<_>>().len(), of("f").count()),
+        (taken, taken)
+    );
+    for (start, finish) in of("s").zip(of("f")) {
+        assert!(start["id"] == finish["id"] && ns(&start["ts"]) < ns(&finish["ts"]));
+        assert!(
+            [start, finish].iter().all(|end| tracks[&track(end)].contains_key(&ns(&end["ts"]))),
+            "no slice"
+        );
+    }
+}
+
+#[test]
+fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
+    let mut labels = BTreeSet::new();
+    for name in [
+        "cluster/crash-loses-last-change",
+        "dhcp/server-dies",
+        "browser/three-subnets",
+        "datagrams/normal-group",
+        "wins/partition-heal",
+    ] {
+        let (plan, until) = (shipped(name), Some(minutes(35)));
+        let mut keep = |line: &TraceLine<'_>| {
+            for mark in line.postmarks {
+                if let Postmark::Sent { header, payload, .. } = mark {
+                    labels.insert(packet_in_words(&plan, header, payload).label);
+                }
+            }
+        };
+        let watched =
+            RunOptions { until, lanes: true, tracers: vec![&mut keep], ..RunOptions::default() };
+        let [a, b] = [watched, RunOptions { until, ..RunOptions::default() }]
+            .map(|it| explore::run(name, &plan, it).expect("a world"));
+        assert!(a.digest == b.digest && a.notable == b.notable, "{name}");
+    }
+    let wanted = [
+        "registration",
+        "version map",
+        "DHCPACK",
+        "election",
+        "browse list reply",
+        "datagram",
+        "update",
+        "connect",
+    ];
+    assert!(
+        wanted.iter().all(|it| labels.contains(*it)) && !labels.contains("unknown"),
+        "{labels:?}"
+    );
+}
+
+#[test]
+fn lanes_tell_life_failover_and_owners_by_name() {
+    let lane = |plan: &Arc<Plan>, name: &str| {
+        let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
+        let lanes = explore::run("lanes", plan, options).expect("a world").lanes;
+        let spans = lanes.into_iter().find(|lane| lane.name == name).expect(name).spans;
+        spans.into_iter().map(|span| span.2).collect::<Vec<_>>().join("; ")
+    };
+    let sites = lab::plan(&(lab::SITES.to_string() + OUTAGE));
+    assert_eq!(
+        lane(&sites, "wins-a").replace("on; ", ""),
+        "booting; serving WINS; off; booting; serving WINS"
+    );
+    assert!(lane(&sites, "desk-n1").starts_with("off; booting; on; failed over to wins-b"));
+    let group = lane(&shipped("cluster/crash-loses-last-change"), "group count");
+    assert!(
+        ["; on node-1", "; no owner", "; on node-2"].iter().all(|it| group.contains(it)),
+        "{group}"
+    );
+}
+
+#[test]
+fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
+    let plan = lab::plan(&(lab::SITES.replace("every = \"1min\"", "every = \"250ms\"") + OUTAGE));
+    let rows = |asked| {
+        let mut taker = ExcerptTaker::new(&plan, asked);
+        let options = RunOptions {
+            until: Some(minutes(24)),
+            tracers: vec![&mut taker],
+            ..RunOptions::default()
+        };
+        explore::run("busy", &plan, options).expect("a world");
+        Vec::from_iter(
+            taker.finish().into_iter().flat_map(|excerpt| excerpt.rows).map(|row| row.0.at),
+        )
+    };
+    let (usual, whole) = (rows(None), rows(Some((SimTime::ZERO, minutes(24)))));
+    assert!(
+        usual.len() < 25_000 && whole.len() > 2 * usual.len(),
+        "{} of {}",
+        usual.len(),
+        whole.len()
+    );
+    assert!(usual.contains(&minutes(15)) && usual.contains(&minutes(18)));
+}
