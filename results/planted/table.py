@@ -89,6 +89,9 @@ Written by `results/planted/table.py` at commit {commit}, on {os.cpu_count()} co
 The mistakes are those of [docs/planted.md](../../docs/planted.md). *Seeds*: of its swarm, until the first that
 fails. *Faults*, *hosts* and *lines* (with comments and empty ones): what `shrink --budget {BUDGET}` leaves, after so
 many *seconds*. *Named*: whether the host, object and step of the catalogue stand in the first three lines of `why`.
+
+The catalogue was written before `why` was tried on it, and is unchanged. At that first try `why` named 12 of 23. Its
+words and its weights were then improved with the misses in view, so expect less of new mistakes than the table shows.
 """)
     print("|", " | ".join(COLUMNS), "|\n" + "|---" * len(COLUMNS) + "|")
 

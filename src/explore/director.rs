@@ -112,6 +112,11 @@ impl Director {
     ) {
         let index = (event.payload & kind::INDEX) as usize;
         let host = HostRef(event.target.0);
+        if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
+            timeline.trace(event.time, event.target, || {
+                (IncidentKind::Life, "is switched on".into(), Vec::new())
+            });
+        }
         let mut stage = Stage { plan: &self.plan, world, sched, lasting: &mut self.lasting };
         match event.payload & !kind::INDEX {
             kind::BOOT => {
@@ -123,7 +128,9 @@ impl Director {
             kind::BACK => stage.boot(host),
             kind::BEGIN => {
                 let occurrence = &mut self.occurrences[index];
-                if !self.budgets.admits(occurrence, &self.plan, stage.world) {
+                let victims =
+                    self.plan.faults[occurrence.fault.index()].victims(occurrence, &stage);
+                if !self.budgets.admits(occurrence, &self.plan, victims) {
                     return;
                 }
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);

@@ -4,7 +4,6 @@
 use crate::base::{SimTime, Streams};
 use crate::measure::{ExpectationResult, Expected, Measure, SwarmResult, Verdict, faults};
 use crate::scenario::{FaultBudget, HostRef, Occurrence, Plan};
-use crate::sim::World;
 use std::collections::BTreeSet;
 
 /// Takes out what this seed has not, and ends the rest when healing begins.
@@ -38,12 +37,10 @@ impl Budgets {
     }
 
     /// Whether an occurrence may begin. One that may not is over at once, and says why.
-    pub fn admits(&mut self, next: &mut Occurrence, plan: &Plan, world: &World) -> bool {
+    pub fn admits(&mut self, next: &mut Occurrence, plan: &Plan, victims: Vec<HostRef>) -> bool {
         let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
             return true;
         };
-        let target = plan.faults[next.fault.index()].what.hosts.as_ref();
-        let victims = target.map_or(Vec::new(), |target| target.now(&next.hosts, world));
         let until = next.until.unwrap_or(next.from);
         self.lasting.retain(|(until, _)| *until > next.from);
         let is_exceeded = |budget: &&FaultBudget| {

@@ -28,8 +28,8 @@ pub struct SweepOptions<'a> {
     pub seeds: RangeInclusive<u64>,
     /// Only every n-th run, from the i-th on: `(i, n)`, counted from 1.
     pub shard: Option<(u32, u32)>,
-    /// Of a sweep without `shard` that may end before its last seed: whether to, asked after each run. It goes
-    /// seed by seed then, and ends with one that all combinations have.
+    /// Of a sweep without `shard` that may end before its last seed: whether to, asked after each run. It
+    /// goes seed by seed then, and ends with one that all combinations have.
     pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
     /// How many threads.
     pub threads: usize,

@@ -163,8 +163,8 @@ pub(super) fn judge_stretches(
     (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
 }
 
-/// When the first stretch failed: the earliest end with which it would have, or its own if more time could have
-/// mended it.
+/// When the first stretch failed: the earliest end with which it would have, or its own if more time could
+/// have mended it.
 pub(super) fn stretch_broken_at(
     stretch: &Stretch,
     wanted: bool,

@@ -7,8 +7,8 @@ use crate::sim::trace::Dispatched;
 
 /// Who is shown the events of a run.
 pub trait Tracer {
-    /// Before the run: the names of all actors, hosts first, and when each occurrence of a fault will begin and
-    /// end.
+    /// Before the run: the names of all actors, hosts first, and when each occurrence of a fault will begin
+    /// and end.
     fn begin(&mut self, _actors: &[String], _faults: &[(SimTime, Option<SimTime>)]) {}
 
     /// Whether it wants the events of this moment. While nobody does, nothing is put into words.

@@ -205,10 +205,16 @@ impl Sweep {
                     |of: &Definition| result.measures.iter().any(|m| of.parts(&m.name).is_some());
                 let rules = protocols().filter_map(|protocol| protocol.watching.rules);
                 let rules = rules.filter(|rules| has(rules.breaches));
-                let rules = Vec::from_iter(rules.filter_map(|one| Some(place(one.title)? as u32)));
-                row.judged.extend(rules.iter().map(|&id| (id, Verdict::Pass)));
+                let rules = Vec::from_iter(
+                    rules.filter_map(|one| Some((place(one.title)? as u32, one.names))),
+                );
+                row.judged.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
                 for (name, e) in names.iter().zip(&result.expectations) {
-                    let (id, detail) = match (place(name), rules.first().copied()) {
+                    let rule = e.breach.as_ref().and_then(|breach| breach.rule.as_deref());
+                    let ruling = rules
+                        .iter()
+                        .find(|(_, names)| rule.is_some_and(|rule| names.contains(&rule)));
+                    let (id, detail) = match (place(name), ruling.map(|(id, _)| *id)) {
                         (Some(id), _) => (id as u32, e.detail.clone()),
                         (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
                         (None, None) => continue,

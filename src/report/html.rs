@@ -83,6 +83,17 @@ impl Html {
         self.markup("</table></div>");
     }
 
+    /// Rows without names of columns, all but the first of them folded away.
+    pub fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = impl AsRef<[String]>>) {
+        const OPEN: usize = 10;
+        self.table(&[], rows.by_ref().take(OPEN));
+        if rows.len() > 0 {
+            self.markup(&format!("<details><summary>{} more</summary>", rows.len()));
+            self.table(&[], rows);
+            self.markup("</details>");
+        }
+    }
+
     pub fn charts(&mut self, charts: &[Chart]) {
         if !charts.is_empty() {
             self.heading("Charts");

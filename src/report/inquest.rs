@@ -5,7 +5,8 @@ use super::command::about_run;
 use super::format::title_of;
 use super::json::reason_json;
 use super::summary::{
-    Paint, Style, WIDTH_MIN, columns, hanging, heading, more, one_line, reasons, verdict_word, wrap,
+    Paint, Style, WIDTH_MIN, columns, hanging, heading, more, one_line, reasons, verdict_paint,
+    verdict_word, wrap,
 };
 use crate::base::SimTime;
 use crate::measure::{
@@ -62,7 +63,7 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
         NearRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
         NearRun::WithoutFault(place) => {
             let fault = &result.faults[place];
-            let at = super::format::clock(fault.from);
+            let at = SimTime((fault.from * 1e9).round() as u64);
             (
                 format!("the same seed without this fault: {} at {at}", fault.title()),
                 "without that fault".into(),
@@ -70,8 +71,7 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
         }
     };
     let mut out = headline(result, &parting.failure, style);
-    let verdict =
-        style.paint(super::summary::verdict_paint(parting.verdict), verdict_word(parting.verdict));
+    let verdict = style.paint(verdict_paint(parting.verdict), verdict_word(parting.verdict));
     out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
     if parting.rows.is_empty() {
         return out + "\nup to the failure the two do not differ in what it is about\n";
@@ -83,8 +83,12 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
             wrap(text.collect::<String>().split(' '), " ", half - 2).into_iter().enumerate();
         Vec::from_iter(lines.map(|(n, line)| if n == 0 { line } else { format!("  {line}") }))
     };
+    // What both go on to do alike would hide the next difference.
+    let rows = Vec::from_iter(
+        parting.rows.iter().enumerate().filter(|(n, row)| full || *n == 0 || row[0] != row[1]),
+    );
     let shown = if full { parting.rows.len() } else { ROWS_MAX };
-    for row in parting.rows.iter().take(shown) {
+    for (_, row) in rows.iter().take(shown) {
         let [left, right] = row.each_ref().map(cell);
         let mark = match row {
             [_, None] => '<',
@@ -98,7 +102,7 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
             out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
         }
     }
-    more(&mut out, parting.rows.len(), shown, &format!(" until {}, with --full", parting.at));
+    more(&mut out, rows.len(), shown, &format!(" until {}, with --full", parting.at));
     out + &style.paint(
         Paint::Dim,
         "\n< > in one run only · ~ at another time or with other figures · = in both\n",

@@ -2,8 +2,8 @@
 //!
 //! Each actor is a process. Its first thread has what it does, sends and takes, as slices of a nanosecond
 //! between which messages are flows. Each transaction and each occurrence of a fault is one slice on a thread
-//! of its own, so that no two slices of a track overlap in part, which Perfetto counts as an error. Times count
-//! from the start of the run: as a decimal number the microseconds of a date are only good to 128 ns.
+//! of its own, so that no two slices of a track overlap in part, which Perfetto counts as an error. Times
+//! count from the start of the run: as a decimal number the microseconds of a date are only good to 128 ns.
 
 use crate::base::{ActorId, SimDuration, SimTime};
 use crate::measure::{FaultSpan, Incident, PacketWords};

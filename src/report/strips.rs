@@ -41,7 +41,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let widest = |texts: &dyn Fn(&ChartLine) -> String, most: f64| {
         lines.iter().map(|l| text_width(&texts(l), TEXT)).fold(0.0, f64::max).min(most)
     };
-    let names = widest(&|l| l.name.clone(), 260.0);
+    let names = widest(&|l| l.name.clone(), 380.0);
     let notes = widest(&|l| l.note.clone(), 300.0);
     let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
     let strip = strip_height(chart);

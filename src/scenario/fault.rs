@@ -28,13 +28,16 @@ pub struct FaultPlan {
 }
 
 impl FaultPlan {
+    /// Whom an occurrence would hit now.
+    pub fn victims(&self, hit: &Occurrence, stage: &Stage<'_>) -> Vec<HostRef> {
+        self.what.hosts.as_ref().map_or(Vec::new(), |target| target.now(&hit.hosts, stage.world))
+    }
+
     /// Begins an occurrence of it.
     pub fn begin(&self, hit: &mut Occurrence, stage: &mut Stage<'_>) {
         hit.label.clone_from(&self.label);
-        if let Some(target) = &self.what.hosts {
-            // Whoever is meant by words about this moment is hit until the end.
-            hit.hosts = target.now(&hit.hosts, stage.world);
-        }
+        // Whoever is meant by words about this moment is hit until the end.
+        hit.hosts = self.victims(hit, stage);
         hit.in_vain = (self.what.in_vain)(&hit.hosts, stage.world);
         hit.packets = Some((stage.world.net.totals().sent, None));
         hit.undo = (self.what.begin)(hit, stage);

@@ -115,6 +115,8 @@ pub struct Ruling {
     pub title: &'static str,
     /// Whether a plan has anything that they are about.
     pub apply_to: fn(&Plan) -> bool,
+    /// Their short names.
+    pub names: &'static [&'static str],
     /// The measure that counts their breaches.
     pub breaches: &'static Definition,
 }

@@ -14,7 +14,7 @@ subnet.office = "10.1.0.0/24"
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.printer = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
-host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "p" } }
+host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "P" } }
 step = [{ at = "12min", lookup = { host = "desk", name = "files" } }]
 "#;
 const FINDS: &str =

@@ -65,6 +65,7 @@ mod scenarios;
 mod several_adapters;
 mod shrink;
 mod store_files;
+mod stories;
 mod swarms;
 mod sweep;
 mod telling;

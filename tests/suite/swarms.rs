@@ -14,7 +14,7 @@ duration = "30min"
 subnet.office = "10.1.0.0/24"
 host.wins-a = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-b"], pull_interval = "2min" }} }}
 host.wins-b = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-a"], pull_interval = "2min" }} }}
-host."desk-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b"], node_type = "p" }} }}
+host."desk-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b"], node_type = "P" }} }}
 workload.day.lookups = {{ hosts = "desk-1", names = ["desk-2"], every = "30s", from = "4min", cache = false }}
 fault = [
     {{ at = "5min", every = "1min..3min", lasts = "1min..4min", power_cut = "one of wins-*" }},

@@ -150,7 +150,7 @@ fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
         "registration",
         "version map",
         "DHCPACK",
-        "election",
+        "election frame",
         "browse list reply",
         "datagram",
         "update",

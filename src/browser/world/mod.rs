@@ -62,6 +62,7 @@ pub static BROWSERS: Protocol = Protocol {
         rules: Some(Ruling {
             title: rules::TITLE,
             apply_to: |plan| plan.browsers().next().is_some(),
+            names: &rules::NAMES,
             breaches: &watch::BREACHES,
         }),
         narrator: narrator::narrator,

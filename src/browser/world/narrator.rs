@@ -1,10 +1,11 @@
 //! What browsers do and hear, in words.
 
 use super::news::{AtBrowser, BrowseNews, BrowserNews};
+use super::service::posts;
 use super::telling::{outcome_in_words, turn_in_words};
 use crate::measure::IncidentKind::{Change, Decision, Routine};
 use crate::measure::figures::some_of;
-use crate::scenario::{Narrator, Plan, Saying, machine_at};
+use crate::scenario::{HostRef, Narrator, Plan, Saying, machine_at};
 use crate::sim::{Happening, World};
 use crate::wire::browse::FrameKind;
 use std::sync::Arc;
@@ -28,11 +29,27 @@ impl Narrator for BrowserNarrator {
                 (Decision, turn_in_words(*turn, &domain), vec![domain])
             }
             &AtBrowser::Heard(FrameKind::LocalMasterAnnouncement, from) => {
+                let domain = posts(HostRef(happening.host.0), world)
+                    .next()?
+                    .electorate
+                    .group
+                    .text()
+                    .to_string();
                 let other = machine_at(&self.0, world, from);
                 (
                     Decision,
-                    format!("is master, and hears {other} announce itself as master too"),
-                    Vec::new(),
+                    format!(
+                        "is master of {domain}, and hears {other} announce itself as master too"
+                    ),
+                    vec![domain],
+                )
+            }
+            AtBrowser::Announced(name, period) => {
+                let name = name.text().to_string();
+                (
+                    Routine,
+                    format!("notes an announcement of {name}, with a period of {period}"),
+                    vec![name],
                 )
             }
             AtBrowser::Listed(_, changes) if !changes.is_empty() => {
@@ -57,7 +74,6 @@ impl Narrator for BrowserNarrator {
             AtBrowser::Post(_)
             | AtBrowser::Election(..)
             | AtBrowser::Sent(..)
-            | AtBrowser::Announced(..)
             | AtBrowser::Heard(..)
             | AtBrowser::Listed(..)
             | AtBrowser::NoDomainMaster

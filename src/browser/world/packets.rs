@@ -89,7 +89,10 @@ fn of_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> P
     PacketWords {
         about: vec![about],
         transaction,
-        ..PacketWords::new(word_of(frame.kind()).replace('-', " "), says)
+        ..PacketWords::new(
+            word_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
+            says,
+        )
     }
 }
 

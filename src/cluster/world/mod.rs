@@ -53,6 +53,7 @@ pub(crate) static CLUSTER: Protocol = Protocol {
         rules: Some(Ruling {
             title: "clusters keep their rules",
             apply_to: |plan| !plan.clusters().is_empty(),
+            names: measures::RULES,
             breaches: &measures::BREACHES,
         }),
         narrator: watch::narrator,

@@ -1,18 +1,20 @@
 //! What DHCP servers and clients do, in words.
 
 use super::client::ClientNews;
+use super::server::server_of;
 use crate::dhcp::{HardwareAddress, Obtained, ServerEvent};
 use crate::measure::IncidentKind::{Change, Decision, Routine};
+use crate::measure::figures::some_of;
 use crate::scenario::{Narrator, Plan, Saying, machine_at};
-use crate::sim::{Happening, World};
+use crate::sim::{Happening, HostId, What, World};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 struct DhcpNarrator {
     plan: Arc<Plan>,
-    /// To whom each address was leased last, unless it has come back since.
-    leased: BTreeMap<Ipv4Addr, HardwareAddress>,
+    /// To whom a server has leased each address last, unless it has come back since.
+    leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
 }
 
 pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
@@ -21,6 +23,19 @@ pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
 
 impl Narrator for DhcpNarrator {
     fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
+        let host = happening.host;
+        if let What::Up = happening.what {
+            let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
+            let lost = self
+                .leased
+                .extract_if(.., |(by, address), _| *by == host && !kept.contains_key(address));
+            let lost = Vec::from_iter(lost.map(|((_, address), _)| address.to_string()));
+            let says = format!(
+                "starts DHCP; the leases of {} are not among those saved on its disk",
+                some_of(&lost)
+            );
+            return (!lost.is_empty()).then_some((Decision, says, lost));
+        }
         if let Some(&ClientNews::Has(address, server, how)) = happening.what.news() {
             let server = machine_at(&self.plan, world, server);
             let (kind, says) = match how {
@@ -41,7 +56,7 @@ impl Narrator for DhcpNarrator {
             }
             ServerEvent::Leased { address, client, renewed } => {
                 let says = format!("leases {address} to {}", who(client));
-                match self.leased.insert(address, client).filter(|last| *last != client) {
+                match self.leased.insert((host, address), client).filter(|last| *last != client) {
                     Some(last) => (
                         Decision,
                         format!("{says}; it was leased to {} and not freed", who(last)),
@@ -59,16 +74,20 @@ impl Narrator for DhcpNarrator {
                 address,
             ),
             ServerEvent::Released { address } => {
-                self.leased.remove(&address);
+                self.leased.remove(&(host, address));
                 (Change, format!("takes {address} back: it was released"), address)
             }
             ServerEvent::Freed { address } => {
-                self.leased.remove(&address);
-                (Decision, format!("frees {address}: its lease has expired"), address)
+                let why =
+                    self.leased.remove(&(host, address)).map_or("", |_| ": its lease has expired");
+                (Decision, format!("frees {address}{why}"), address)
+            }
+            ServerEvent::InUse { address, .. } => {
+                self.leased.remove(&(host, address));
+                (Decision, format!("finds {address} in use"), address)
             }
             // The timeline has these.
             ServerEvent::ChoseOther { .. }
-            | ServerEvent::InUse { .. }
             | ServerEvent::Exhausted { .. }
             | ServerEvent::NearlyFull { .. }
             | ServerEvent::NoScope { .. }

@@ -4,6 +4,7 @@ use crate::dhcp::{DhcpMessage, OptionCode, SERVER_PORT};
 use crate::measure::PacketWords;
 use crate::net::PacketHeader;
 use crate::scenario::Plan;
+use dhcproto::v4::MessageType;
 
 pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
     let message = header.has_port(SERVER_PORT).then(|| DhcpMessage::decode(payload).ok())??;
@@ -21,6 +22,10 @@ pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Opti
             .number(OptionCode::AddressLeaseTime)
             .map(|lease| format!(", lease {lease} s")),
     );
+    // RFC 2131 4.3.6.
+    if message.kind == MessageType::Request && !message.client.is_unspecified() {
+        says += if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
+    }
     let transaction = Some(message.xid.into());
     Some(PacketWords {
         about: address.into_iter().collect(),

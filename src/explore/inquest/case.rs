@@ -72,13 +72,13 @@ impl<'a> Inquest<'a> {
         if (self.stopped)() { Err(InquestError::Stopped) } else { Ok(result) }
     }
 
-    /// When another run fails by the same expectation or rule, if it does.
-    pub(super) fn fails_at(&self, other: &RunResult) -> Option<SimTime> {
+    /// How another run fails by the same expectation or rule, if it does.
+    pub(super) fn breach_of<'r>(&self, other: &'r RunResult) -> Option<&'r Breach> {
         let same = match self.breach.rule {
             None => other.expectations.get(self.place()?),
             Some(_) => other.expectations.iter().rfind(|one| one.name == self.failure.name),
         };
-        same?.breach.as_ref().filter(|it| it.rule == self.breach.rule).map(|it| it.at)
+        same?.breach.as_ref().filter(|it| it.rule == self.breach.rule)
     }
 
     /// How many runs like this one make so many events: work is limited by a count, so that answers are the

@@ -1,18 +1,18 @@
 //! The nearest run that passes, and where the failing one parts from it.
 //!
 //! Nearest is the same seed with one fault less, the latest first: the two runs are one up to that moment.
-//! Failing that, it is the seed whose faults are most alike. Two seeds differ in every millisecond, so what is
-//! compared is who does what how often, of that which the failure is about.
+//! Failing that, it is the seed whose faults are most alike. Two seeds differ in every millisecond, so what
+//! is compared is who does what how often, of that which the failure is about.
 
 use super::case::{Inquest, InquestError, without};
-use super::chronicle::{Chronicle, Suspect};
-use super::focus::{Focus, Nearness};
-use super::reasons::{has_mishap, in_words, without_figures};
+use super::chronicle::Suspect;
+use super::reasons::{moments, without_figures};
 use crate::explore::run::RunOptions;
-use crate::measure::{IncidentKind, NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
+use crate::measure::{NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Events that the search among faults may take, and that among seeds; and how many runs each has all the same.
+/// Events that the search among faults may take, and that among seeds; and how many runs each has all the
+/// same.
 const SEARCH_EVENTS: u64 = 30_000_000;
 const SEARCH_RUNS: (usize, usize) = (2, 100);
 
@@ -82,30 +82,14 @@ fn options_of(other: NearRun) -> RunOptions<'static> {
     }
 }
 
-/// What is worth comparing.
-fn moments(chronicle: &Chronicle, focus: &Focus) -> Vec<Reason> {
-    let worth = chronicle.deeds.iter().filter(|deed| match deed.incident.kind {
-        IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
-        _ if deed.letter.is_some() => {
-            has_mishap(deed) && focus.nearness(deed) >= Some(Nearness::Object)
-        }
-        IncidentKind::Routine => focus.nearness(deed) == Some(Nearness::Both),
-        _ => focus.nearness(deed).is_some(),
-    });
-    let told = worth.map(|deed| Reason {
-        at: deed.incident.at,
-        who: chronicle.who(deed).into(),
-        says: in_words(deed, chronicle),
-    });
-    told.collect()
-}
-
-/// Pairs what both runs do, and puts all in the order of time, from the last pair before the first difference.
+/// Pairs what both runs do, and puts all in the order of time, from the last pair before the first
+/// difference.
 fn side_by_side(ours: Vec<Reason>, theirs: Vec<Reason>) -> Vec<[Option<Reason>; 2]> {
     let mut rows: Vec<[Option<Reason>; 2]> =
         ours.into_iter().map(|reason| [Some(reason), None]).collect();
     let mut left = theirs;
-    // First what is the same to the nanosecond, so that a fault that is missing is not paired with its next time.
+    // First what is the same to the nanosecond, so that a fault that is missing is not paired with its next
+    // time.
     for exactly in [true, false] {
         let key =
             |it: &Reason| (exactly.then_some(it.at), it.who.clone(), without_figures(&it.says));

@@ -1,11 +1,11 @@
 //! What a failure is about, and how near to that each thing is that happened.
 //!
-//! No condition has to say so: hosts and objects have one name everywhere, so those that the words of a failure
-//! mention are its subject.
+//! No condition has to say so: hosts and objects have one name everywhere, so those that the words of a
+//! failure mention are its subject.
 
 use super::case::Inquest;
 use super::chronicle::{Chronicle, Deed};
-use crate::base::ActorId;
+use crate::base::{ActorId, SimTime};
 use crate::measure::{IncidentKind, mentions};
 use std::collections::BTreeSet;
 
@@ -26,13 +26,16 @@ pub(super) enum Nearness {
 }
 
 pub(super) struct Focus {
+    /// The failure in words, and when it was.
+    pub what: String,
+    pub at: SimTime,
     objects: Vec<String>,
     hosts: BTreeSet<ActorId>,
     involved: BTreeSet<ActorId>,
 }
 
 impl Focus {
-    pub fn of(case: &Inquest<'_>, what: &str, chronicle: &Chronicle) -> Focus {
+    pub fn of(case: &Inquest<'_>, (at, what): (SimTime, &str), chronicle: &Chronicle) -> Focus {
         let condition = case.expectation().map_or("", |expect| &expect.condition.says);
         let of_hosts =
             chronicle.deeds.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
@@ -50,7 +53,17 @@ impl Focus {
             objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
             hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
             involved: BTreeSet::new(),
+            what: what.into(),
+            at,
         };
+        if focus.objects.is_empty() {
+            // Then it is about what the message was about by which it broke.
+            let mut last = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at == at);
+            let prompt = last.find_map(|deed| {
+                chronicle.prompted_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
+            });
+            focus.objects.extend(prompt.iter().flat_map(|message| message.incident.about.clone()));
+        }
         let near = chronicle
             .deeds
             .iter()
@@ -80,6 +93,14 @@ impl Focus {
                 (is_whole && self.involved.contains(&incident.actor)).then_some(Nearness::Involved)
             }
         }
+    }
+
+    /// Whether a fault hits a host that the failure names, or a step names one of its objects.
+    pub fn is_hit_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+        let is_victim =
+            |&host: &ActorId| deed.incident.about.iter().any(|it| it == chronicle.name(host));
+        self.hosts.iter().any(is_victim)
+            || self.objects.iter().any(|it| mentions(&deed.incident.says, it))
     }
 
     /// Whether a fault or step touches hosts or objects of the failure, or may have: one without victims hits

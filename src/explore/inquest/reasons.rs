@@ -17,7 +17,7 @@ const REPEATS_WITHIN: usize = 8;
 const AWAITED_WITHIN: usize = 30;
 
 /// A reason with what it is chosen by.
-pub(super) struct Lead {
+pub(super) struct Clue {
     pub reason: Reason,
     /// The place of its deed in the chronicle.
     pub place: usize,
@@ -28,20 +28,20 @@ pub(super) struct Lead {
 }
 
 /// What hosts did near a failure, the latest first.
-pub(super) fn leads(chronicle: &Chronicle, focus: &Focus) -> Vec<Lead> {
+pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
     let of_hosts = chronicle.deeds.iter().enumerate().rev().filter(|(_, deed)| is_news(deed));
     let near: Vec<(usize, &Deed, Nearness)> =
         of_hosts.filter_map(|(place, deed)| Some((place, deed, focus.nearness(deed)?))).collect();
-    let mut leads: Vec<(Lead, u32, SimTime)> = Vec::new();
+    let mut clues: Vec<(Clue, u32, SimTime)> = Vec::new();
     // By weight: how many later ones there are. What is hidden behind much of its like says less.
     let mut later = [0u32; 32];
     for (i, &(place, deed, nearness)) in near.iter().enumerate() {
         let (at, who) = (deed.incident.at, chronicle.who(deed).to_string());
         let mut says = in_words(deed, chronicle);
         let shape = format!("{who} {}", without_figures(&says));
-        let mut recent = leads.iter_mut().rev().take(REPEATS_WITHIN);
+        let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = deed.letter.is_some() || deed.incident.kind == IncidentKind::Routine;
-        if let Some((_, times, since)) = recent.find(|(lead, ..)| repeats && lead.shape == shape) {
+        if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && clue.shape == shape) {
             (*times, *since) = (*times + 1, at);
             continue;
         }
@@ -50,15 +50,24 @@ pub(super) fn leads(chronicle: &Chronicle, focus: &Focus) -> Vec<Lead> {
         let own = weight_of(deed) + weight_at(nearness);
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
-        let weight =
-            own as i32 - (behind + 1).ilog2() as i32 - (leads.len() / 8 + 1).ilog2() as i32;
-        leads.push((Lead { reason: Reason { at, who, says }, place, shape, weight }, 1, at));
+        let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
+        // A moment that the failure names is not old, and what only says the failure again is no reason.
+        let is_named = at < focus.at && focus.what.contains(&at.to_string());
+        let is_echo = at == focus.at
+            && focus.what.strip_prefix(&who).is_some_and(|rest| rest.trim() == deed.incident.says)
+            && deed.incident.kind == IncidentKind::Notable;
+        let weight = match (is_echo, is_named) {
+            (true, _) => 0,
+            (_, true) => own as i32 + 2,
+            _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
+        };
+        clues.push((Clue { reason: Reason { at, who, says }, place, shape, weight }, 1, at));
     }
-    let counted = |(mut lead, times, since): (Lead, u32, SimTime)| {
-        lead.reason.says.extend((times > 1).then(|| format!(" ({times} times since {since})")));
-        lead
+    let counted = |(mut clue, times, since): (Clue, u32, SimTime)| {
+        clue.reason.says.extend((times > 1).then(|| format!(" ({times} times since {since})")));
+        clue
     };
-    leads.into_iter().map(counted).collect()
+    clues.into_iter().map(counted).collect()
 }
 
 /// Whether a host did it, and it is more than a heartbeat that arrives.
@@ -70,7 +79,7 @@ fn is_news(deed: &Deed) -> bool {
 }
 
 /// Whether it is a message that was lost or late.
-pub(super) fn has_mishap(deed: &Deed) -> bool {
+fn has_mishap(deed: &Deed) -> bool {
     deed.letter
         .as_ref()
         .is_some_and(|letter| !letter.lost.is_empty() || lateness(deed, letter).is_some())
@@ -88,7 +97,7 @@ fn weight_of(deed: &Deed) -> usize {
         // The fault's own line says that.
         (false, IncidentKind::Life | IncidentKind::Notable) if deed.prompt == Prompt::Fault => 0,
         (false, IncidentKind::Decision) => 10,
-        (false, IncidentKind::Notable) => 7,
+        (false, IncidentKind::Notable) => 6,
         (false, IncidentKind::Change) => 6,
         (false, _) => 2,
     }
@@ -98,13 +107,13 @@ fn weight_at(nearness: Nearness) -> usize {
     match nearness {
         Nearness::Involved => 0,
         Nearness::Host => 2,
-        Nearness::Object => 6,
+        Nearness::Object => 5,
         Nearness::Both => 7,
     }
 }
 
 /// What goes behind the name of who did it.
-pub(super) fn in_words(deed: &Deed, chronicle: &Chronicle) -> String {
+fn in_words(deed: &Deed, chronicle: &Chronicle) -> String {
     let Some(letter) = &deed.letter else { return deed.incident.says.clone() };
     let to = letter.to.map_or("out", |to| chronicle.name(to));
     format!("sends {to} {}{}", deed.incident.says, fate(deed, letter, chronicle))
@@ -140,15 +149,22 @@ fn prompt_in_words<'a>(
         return Some(format!("; on {} from {from}", message.letter.as_ref()?.label));
     }
     let host = deed.incident.actor;
+    let has_taken = |letter: &Letter| letter.taken.iter().any(|taken| taken.0 == host);
     let is_own = |other: &&Deed| {
-        let is_party = |letter: &Letter| other.incident.actor == host || letter.to == Some(host);
+        let is_party =
+            |it: &Letter| other.incident.actor == host || it.to == Some(host) || has_taken(it);
         other.letter.as_ref().is_some_and(is_party)
-            && has_mishap(other)
             && deed.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
             && other.incident.about.iter().any(|object| deed.incident.about.contains(object))
     };
     let awaited = earlier.find(is_own).filter(|_| deed.prompt == Prompt::Deadline)?;
     let letter = awaited.letter.as_ref()?;
+    if has_taken(letter) || !has_mishap(awaited) {
+        // It has waited for its disk, or for objections.
+        let (time, from) =
+            (deed.incident.at.since(awaited.incident.at), chronicle.name(awaited.incident.actor));
+        return has_taken(letter).then(|| format!("; {time} after {} from {from}", letter.label));
+    }
     let way = match letter.to {
         Some(to) if to == host => format!(" from {}", chronicle.name(awaited.incident.actor)),
         Some(to) => format!(" to {}", chronicle.name(to)),
@@ -168,4 +184,22 @@ pub(super) fn without_figures(says: &str) -> String {
             && word.matches('.').count() < 3
     };
     says.split(' ').filter(|word| !is_figure(word)).collect::<Vec<_>>().join(" ")
+}
+
+/// Faults, steps, and what happened near a failure without the messages that arrived; in order.
+pub(super) fn moments(chronicle: &Chronicle, focus: &Focus) -> Vec<Reason> {
+    let worth = chronicle.deeds.iter().filter(|deed| match deed.incident.kind {
+        IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
+        _ if deed.letter.is_some() => {
+            has_mishap(deed) && focus.nearness(deed) >= Some(Nearness::Object)
+        }
+        IncidentKind::Routine => focus.nearness(deed) == Some(Nearness::Both),
+        _ => focus.nearness(deed).is_some(),
+    });
+    let told = worth.map(|deed| Reason {
+        at: deed.incident.at,
+        who: chronicle.who(deed).into(),
+        says: in_words(deed, chronicle),
+    });
+    told.collect()
 }

@@ -1,7 +1,8 @@
-//! The point of no return: the run is kept up to a moment and goes on with fresh chance, many times. Where the
-//! share of those that still fail rises most, the failure was born.
+//! The point of no return: the run is kept up to a moment and goes on with fresh chance, many times. Where
+//! the share of those that still fail rises most, the failure was born.
 
 use super::case::{Inquest, InquestError};
+use super::reasons;
 use crate::base::{Fork, SimDuration, SimTime};
 use crate::explore::pool::in_order;
 use crate::explore::run::RunOptions;
@@ -54,8 +55,10 @@ impl Inquest<'_> {
             }
         }
         if let Some([(from, _), (until, _)]) = curve.step() {
-            let within =
-                self.why()?.all.into_iter().rev().filter(|it| from < it.at && it.at <= until);
+            let (_, chronicle, focus) = self.scene()?;
+            let within = reasons::moments(&chronicle, &focus)
+                .into_iter()
+                .filter(|it| from < it.at && it.at <= until);
             curve.reasons = within.collect();
         }
         Ok(curve)
@@ -64,7 +67,7 @@ impl Inquest<'_> {
     fn failures_from(&self, at: SimTime, tries: u32, threads: usize) -> Result<u32, InquestError> {
         let work = |n: u64| {
             let options = RunOptions { fork: Fork::new(at, n), ..RunOptions::default() };
-            Some(self.again(options).map(|other| u32::from(self.fails_at(&other).is_some())))
+            Some(self.again(options).map(|other| u32::from(self.breach_of(&other).is_some())))
         };
         let mut outcomes = Vec::new();
         in_order(threads, tries.into(), work, |_, outcome| outcomes.push(outcome));

@@ -7,13 +7,14 @@
 use super::case::{Inquest, InquestError, without};
 use super::chronicle::{Chronicle, Deed, Suspect};
 use super::focus::Focus;
-use super::reasons::{Lead, leads};
+use super::reasons::{Clue, clues, without_figures};
 use crate::base::{SimDuration, SimTime};
 use crate::explore::run::RunOptions;
-use crate::measure::figures::so_many;
-use crate::measure::{Expected, Explanation, IncidentKind, Reason};
-use crate::scenario::How;
+use crate::measure::figures::duration;
+use crate::measure::{Breach, Expected, Explanation, IncidentKind, Reason};
+use crate::scenario::{Choose, How};
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// Reasons in the short answer, and in the usual one.
 const BRIEF: usize = 3;
@@ -43,7 +44,7 @@ impl Inquest<'_> {
     pub fn why(&self) -> Result<Explanation, InquestError> {
         let (at, chronicle, focus) = self.scene()?;
         let mut remarks = Vec::new();
-        let mut leads = leads(&chronicle, &focus);
+        let mut clues = clues(&chronicle, &focus);
         let suspects = self.suspects(&chronicle, &focus, &mut remarks)?;
         if chronicle.from > SimTime::ZERO {
             let from = chronicle.from;
@@ -52,25 +53,25 @@ impl Inquest<'_> {
             ));
         }
         // The short answer ends with what set it all off: a fault rather than a step, and the latest.
-        let is_fault = |lead: &Lead| lead.reason.who == "fault";
+        let is_fault = |clue: &Clue| clue.reason.who == "fault";
         let root = suspects
             .iter()
             .filter(|it| it.weight > ASIDE)
             .max_by_key(|it| (it.weight, is_fault(it), it.place));
         let waiting = self.waiting(at);
         let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
-        let told = |mut chosen: Vec<&Lead>| {
-            chosen.sort_by_key(|lead| Reverse(lead.place));
-            chosen.dedup_by_key(|lead| lead.place);
-            Vec::from_iter(waiting.iter().chain(chosen.iter().map(|lead| &lead.reason)).cloned())
+        let told = |mut chosen: Vec<&Clue>| {
+            chosen.sort_by_key(|clue| Reverse(clue.place));
+            chosen.dedup_by_key(|clue| clue.place);
+            Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
         };
-        leads.sort_by_key(|lead| Reverse((lead.weight, lead.place)));
-        let brief = told(weightiest(&leads, room).chain(root).collect());
-        let needed = suspects.iter().filter(|lead| lead.weight == NEEDED).take(BRIEF).chain(root);
-        let chain = told(weightiest(&leads, CHAIN - BRIEF).chain(needed).collect());
-        let all = told(leads.iter().chain(&suspects).collect());
-        let around = weightiest(&leads, CHAIN - BRIEF)
-            .map(|lead| chronicle.excerpt(lead.place, ROWS_AROUND, ROWS_AROUND));
+        clues.sort_by_key(|clue| Reverse((clue.weight, clue.reason.at, clue.reason.says.len())));
+        let brief = told(weightiest(&clues, room).chain(root).collect());
+        let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
+        let chain = told(weightiest(&clues, CHAIN - BRIEF).chain(needed).collect());
+        let all = told(clues.iter().chain(&suspects).collect());
+        let around = weightiest(&clues, CHAIN - BRIEF)
+            .map(|clue| chronicle.excerpt(clue.place, ROWS_AROUND, ROWS_AROUND));
         let excerpts = around
             .chain([chronicle.excerpt(chronicle.deeds.len(), ROWS_BEFORE, 0)])
             .flatten()
@@ -90,7 +91,7 @@ impl Inquest<'_> {
                 last.map(|deed| format!(" {} {}", chronicle.who(deed), deed.incident.says)),
             );
         }
-        let focus = Focus::of(self, &what, &chronicle);
+        let focus = Focus::of(self, (at, &what), &chronicle);
         Ok((at, chronicle, focus))
     }
 
@@ -101,7 +102,7 @@ impl Inquest<'_> {
         let (mut sound, mut broken) = (0, self.breach.at.0);
         let fails_by = |until| -> Result<bool, InquestError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
-            Ok(self.fails_at(&self.again(options)?).is_some())
+            Ok(self.breach_of(&self.again(options)?).is_some())
         };
         let is_measure =
             self.expectation().is_some_and(|it| matches!(it.condition.how, How::Measure(_)));
@@ -135,38 +136,50 @@ impl Inquest<'_> {
         chronicle: &Chronicle,
         focus: &Focus,
         remarks: &mut Vec<String>,
-    ) -> Result<Vec<Lead>, InquestError> {
+    ) -> Result<Vec<Clue>, InquestError> {
         let deeds = chronicle.deeds.iter().enumerate().rev();
         let mut all: Vec<_> =
             deeds.filter_map(|(place, deed)| Some((place, deed, deed.suspect?))).collect();
         all.sort_by_cached_key(|(_, deed, _)| !focus.is_touched_by(deed, chronicle));
         let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
-        let is_same = |at: SimTime| at <= self.breach.at + SAME_WITHIN;
+        let is_soon = |other: &Breach| other.at <= self.breach.at + SAME_WITHIN;
+        let is_alike =
+            |other: &Breach| without_figures(&other.what) == without_figures(&self.breach.what);
         let has_faults = all.iter().any(|(_, deed, _)| deed.incident.kind == IncidentKind::Fault);
         let peace = RunOptions {
             skipped: (0..self.result.faults.len()).collect(),
             ..RunOptions::default()
         };
-        let in_peace =
-            has_faults && trials > 0 && self.fails_at(&self.again(peace)?).is_some_and(is_same);
-        let mut leads = Vec::new();
+        let in_peace = has_faults
+            && trials > 0
+            && self
+                .breach_of(&self.again(peace)?)
+                .is_some_and(|other| is_soon(other) && is_alike(other));
+        let mut clues = Vec::new();
         for (n, &(place, deed, suspect)) in all.iter().enumerate() {
             let trial = (n < trials).then(|| self.again(without(suspect))).transpose()?;
-            let may_be = focus.is_touched_by(deed, chronicle)
-                && deed.incident.kind == IncidentKind::Fault
-                && !in_peace;
+            let (is_fault, hits) =
+                (deed.incident.kind == IncidentKind::Fault, focus.is_hit_by(deed, chronicle));
+            let may_be =
+                if is_fault { focus.is_touched_by(deed, chronicle) && !in_peace } else { hits };
             let guess = if may_be { TOUCHING } else { ASIDE };
-            let (weight, outcome) = match trial.map(|trial| self.fails_at(&trial)) {
+            let needed = NEEDED + i32::from(is_fault && hits);
+            let (weight, outcome) = match trial.as_ref().map(|trial| self.breach_of(trial)) {
                 None => (guess, String::new()),
-                Some(None) => (NEEDED, "; without it this does not fail".into()),
-                Some(Some(at)) if !is_same(at) => {
-                    (NEEDED, format!("; without it this fails only at {at}"))
+                Some(None) => {
+                    (needed + i32::from(is_fault), "; without it this does not fail".into())
+                }
+                Some(Some(other)) if !is_soon(other) => {
+                    (needed, format!("; without it this fails only at {}", other.at))
+                }
+                Some(Some(other)) if !is_alike(other) => {
+                    (TOUCHING + 1, "; without it this fails in another way".into())
                 }
                 Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
             };
             let says = self.suspect_in_words(deed, suspect) + &outcome;
             let reason = Reason { at: deed.incident.at, who: chronicle.who(deed).into(), says };
-            leads.push(Lead { reason, place, shape: String::new(), weight });
+            clues.push(Clue { reason, place, shape: String::new(), weight });
         }
         if !has_faults {
             remarks.push("no fault had begun when it broke".into());
@@ -174,33 +187,42 @@ impl Inquest<'_> {
             remarks.push("no fault is to blame: it fails without all of them, too".into());
         }
         if all.len() > trials {
-            let runs = so_many(trials as u64, "run");
             remarks.push(format!(
-                "{runs} without one of the {} faults and steps before it",
+                "faults and steps before it: {}; taken out on trial: {trials}",
                 all.len()
             ));
         }
-        Ok(leads)
+        Ok(clues)
     }
 
     /// A fault with its victims and its length, or a step.
-    pub(super) fn suspect_in_words(&self, deed: &Deed, suspect: Suspect) -> String {
+    fn suspect_in_words(&self, deed: &Deed, suspect: Suspect) -> String {
         let Suspect::Fault(occurrence) = suspect else { return deed.incident.says.clone() };
         let span = &self.result.faults[occurrence];
-        let does = self.plan.faults.iter().find(|fault| fault.label == span.name);
-        let does = does.map_or(span.name.as_str(), |fault| &fault.what.says);
-        let hit = if does.contains(&span.hit) { String::new() } else { format!(" ({})", span.hit) };
+        let fault =
+            self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);
+        let does = fault.map_or(span.name.as_str(), |fault| &fault.says);
+        let is_chosen =
+            fault.and_then(|fault| fault.hosts.as_ref()).is_some_and(|it| it.choose != Choose::All);
+        let hit = if is_chosen || !does.contains(&span.hit) {
+            format!(" ({})", span.hit)
+        } else {
+            String::new()
+        };
         let length = match span.until - span.from {
             _ if span.until >= self.result.sim_time.as_secs_f64() => ", to the end".into(),
             0.0 => String::new(),
-            length => format!(", for {}", crate::measure::figures::duration(length)),
+            length => format!(", for {}", duration(length)),
         };
         format!("{does}{hit}{length}")
     }
 }
 
-/// The first so many that are no repetitions of each other.
-fn weightiest(leads: &[Lead], count: usize) -> impl Iterator<Item = &Lead> {
-    let mut shapes = std::collections::BTreeSet::new();
-    leads.iter().filter(move |lead| shapes.insert(&lead.shape)).take(count)
+/// The first so many that are no repetitions of each other, and one of all that a host does at once.
+fn weightiest<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
+    let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
+    let is_new = move |clue: &&'a Clue| {
+        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.shape)
+    };
+    clues.iter().filter(is_new).take(count)
 }

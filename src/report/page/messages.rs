@@ -99,8 +99,8 @@ impl DiagramData<'_> {
         host.0.into()
     }
 
-    /// `[step, host, kind, says, about]`, and of a message also `label, transaction, to, [[taker, microseconds]],
-    /// [[cause, who missed it]]`.
+    /// `[step, host, kind, says, about]`, and of a message also `label, transaction, to, [[taker,
+    /// microseconds]], [[cause, who missed it]]`.
     fn add(&mut self, incident: &Incident, letter: Option<&Letter>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();

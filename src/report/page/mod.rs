@@ -101,7 +101,17 @@ fn about(page: &mut Html, plan: &Plan) {
     for lines in plan.story.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         match lines.iter().any(|line| line.starts_with([' ', '-'])) {
             true => page.lines(&lines.join("\n")),
-            false => page.paragraph("", &lines.join(" ")),
+            false => {
+                let text = escape(&lines.join(" "));
+                let parts = text.split('`').zip([false, true].into_iter().cycle());
+                let marked =
+                    parts.map(
+                        |(part, is_code)| {
+                            if is_code { format!("<code>{part}</code>") } else { part.into() }
+                        },
+                    );
+                page.markup(&format!("<p>{}</p>", marked.collect::<String>()));
+            }
         }
     }
 }
@@ -141,7 +151,7 @@ fn faults(page: &mut Html, result: &RunResult) {
             td("", figures),
         ]
     });
-    page.table(&[], rows);
+    page.long_list(rows);
     page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
 }
 
@@ -181,7 +191,7 @@ fn story(page: &mut Html, result: &RunResult) {
         };
         [time_cell(e.at, "", &clock(e.at)), td(class, &e.who), td("", &e.what)]
     });
-    page.table(&[], rows);
+    page.long_list(rows);
     page.more(entries.len(), ENTRIES_MAX, "in timeline.txt");
     page.more(result.notable_left_out as usize, 0, "moments, which --trace has");
 }

@@ -12,7 +12,7 @@ const CARDS_MAX: usize = 60;
 const ENTRIES_MAX: usize = 24;
 
 /// A subnet or router: its name, what it is, and its hosts as markup.
-struct Card {
+struct PlaceCard {
     name: String,
     facts: String,
     hosts: String,
@@ -49,7 +49,7 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         );
     }
     for (row, &node) in (1..).zip(&order) {
-        let Card { name, facts, hosts } = &graph[node];
+        let PlaceCard { name, facts, hosts } = &graph[node];
         let ways = graph.edges(node).take(ENTRIES_MAX).filter_map(|edge| {
             let way = format!("to {} by {}", graph[edge.target()].name, edge.weight().as_ref()?);
             Some(format!("<div class=\"soft\">{}</div>", escape(&way)))
@@ -67,11 +67,11 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
 }
 
 /// Edges that are links have those in words. A router that a link implies is drawn as its subnet.
-fn graph(plan: &Plan) -> UnGraph<Card, Option<String>> {
+fn graph(plan: &Plan) -> UnGraph<PlaceCard, Option<String>> {
     let mut graph = UnGraph::default();
     for (place, subnet) in plan.subnets.iter().enumerate() {
         let hosts = if place < CARDS_MAX { hosts_on(plan, place) } else { String::new() };
-        graph.add_node(Card {
+        graph.add_node(PlaceCard {
             name: subnet.name.clone(),
             facts: format!("subnet {}", subnet.prefix),
             hosts,
@@ -89,7 +89,8 @@ fn graph(plan: &Plan) -> UnGraph<Card, Option<String>> {
             "router on {}",
             Vec::from_iter(on.iter().map(|&it| &*graph[it].name)).join(", ")
         );
-        let node = graph.add_node(Card { name: router.name.clone(), facts, hosts: String::new() });
+        let node =
+            graph.add_node(PlaceCard { name: router.name.clone(), facts, hosts: String::new() });
         on.into_iter().for_each(|subnet| _ = graph.add_edge(node, subnet, None));
         routers.push(node);
     }

@@ -111,7 +111,7 @@ function layOutColumns() {
   view.x = new Map(hosts.map((host) => [host, ((titles.indexOf(titleOf(host)) + 0.5) * 100) / titles.length]));
   const room = diagram.clientWidth / titles.length;
   byId("columns").replaceChildren(...titles.map((title) => element("b", "", "", room < 15 ? "" : title)));
-  byId("columns").className = titles.some((title) => title.length * 8.5 > room) ? "upright" : "";
+  byId("columns").className = titles.some((title) => title.length * 8 > room) ? "upright" : "";
   byId("columns").style.width = `${diagram.clientWidth}px`;
   byId("rows").style.backgroundSize = `${100 / titles.length}% 100%`;
 }
@@ -245,7 +245,7 @@ function linkLostRequests() {
     const during = lost.filter((row) => row.at >= +link.dataset.at && row.at <= +link.dataset.until);
     const first = during.find((row) => row.label === "query") ?? during[0];
     if (!first) continue;
-    const follow = Object.assign(element("a", "follow", "", `follow a lost ${first.label}`), { href: "#messages" });
+    const follow = Object.assign(element("a", "follow", "", `follow a lost message (${first.label})`), { href: "#messages" });
     follow.onclick = () => show(followed(first), first);
     link.closest("tr").lastChild.append(" ", follow);
   }

@@ -3,6 +3,7 @@
 
 use super::json::tally;
 use super::stats::{Subject, telling};
+use crate::measure::definition::Better;
 use crate::measure::sweep::Sweep;
 use crate::report::Chart;
 use crate::report::chart::ChartLine;
@@ -10,12 +11,27 @@ use crate::report::format::{capital, escape, in_order_once, quantile, value};
 use crate::report::html::{Html, td};
 
 /// Measures that get a chart of differences, and a heat map.
-const MEASURES_MAX: usize = 3;
+const MEASURES_MAX: usize = 4;
 const OUTLIERS_MAX: usize = 20;
 /// Of fewer runs none is an outlier.
 const RUNS_MIN: usize = 8;
 /// Pairs of settings that get heat maps.
 const PAIRS_MAX: usize = 3;
+
+/// What matters, those first of which the settings' medians lie furthest apart; one figure of each measure.
+fn most_swayed(sweep: &Sweep) -> Vec<Subject> {
+    let mut all = telling(sweep);
+    all.dedup_by(|a, b| a.key == b.key);
+    all.sort_by_cached_key(|subject| {
+        let medians =
+            (0..sweep.combinations.len()).filter_map(|c| Some(subject.spread(sweep, c)?.median));
+        let (low, high) =
+            medians.fold((f64::MAX, 0.0), |(low, high), it| (it.min(low), it.max(high)));
+        let tenths = if high > 0.0 { (low / high * 10.0) as u8 } else { 10 };
+        (subject.better == Better::Neither, tenths)
+    });
+    all
+}
 
 /// `+3 s`, `-12 %`.
 pub fn signed(difference: f64, unit: &str) -> String {
@@ -48,7 +64,7 @@ pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
         let differs = chart.lines.iter().flat_map(|line| &line.points).any(|point| point.0 != 0.0);
         differs.then_some(chart)
     };
-    telling(sweep).iter().filter_map(chart).take(MEASURES_MAX).collect()
+    most_swayed(sweep).iter().filter_map(chart).take(MEASURES_MAX).collect()
 }
 
 /// A run far from the others of its setting.
@@ -60,8 +76,8 @@ pub struct Outlier {
     pub median: f64,
 }
 
-/// For each measure and setting the farthest run beyond Tukey's outer fences: three times the distance between
-/// the quartiles from them.
+/// For each measure and setting the farthest run beyond Tukey's outer fences: three times the distance
+/// between the quartiles from them.
 pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let farthest = |subject: &Subject, combination| {
         let values = subject.values(sweep, combination);
@@ -102,7 +118,7 @@ pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
             (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
         });
-        for subject in telling(sweep).iter().take(MEASURES_MAX) {
+        for subject in most_swayed(sweep).iter().take(MEASURES_MAX) {
             let title = format!("{}: median of the runs", capital(&subject.name));
             heat_map(page, sweep, pair, (&title, &subject.unit), |cell| {
                 let mut values: Vec<f64> =

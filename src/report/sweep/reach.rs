@@ -1,5 +1,5 @@
-//! What the runs of a sweep have come to at all, and what none of them has: a sweep that passes says little of
-//! what it never tried.
+//! What the runs of a sweep have come to at all, and what none of them has: a sweep that passes says little
+//! of what it never tried.
 
 use crate::measure::Verdict;
 use crate::measure::sweep::Sweep;

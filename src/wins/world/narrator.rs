@@ -79,7 +79,10 @@ impl Remembered {
             true => (Life, starts, lost),
             false => (
                 Decision,
-                format!("{starts}; not on its disk are the last changes of {}", some_of(&lost)),
+                format!(
+                    "{starts}; the last changes of {} are not among those saved",
+                    some_of(&lost)
+                ),
                 lost,
             ),
         }

@@ -12,19 +12,27 @@ pub(super) enum BrowserRule {
     AnnouncedServersStay,
 }
 
+/// Their short names, in that order.
+pub const NAMES: [&str; 5] = [
+    "one-master",
+    "elections-end",
+    "name-goes-with-role",
+    "silent-servers-go",
+    "announced-servers-stay",
+];
+
 impl BrowserRule {
     /// Its short name, and its title in a verdict.
     pub(super) fn words(self) -> (&'static str, &'static str) {
         use BrowserRule::*;
-        match self {
-            OneMaster => ("one-master", "one master browser a subnet"),
-            ElectionsEnd => ("elections-end", "a browser election comes to an end"),
-            NameGoesWithRole => ("name-goes-with-role", "only a master browser keeps the 1D name"),
-            SilentServersGo => ("silent-servers-go", "a silent server leaves the browse list"),
-            AnnouncedServersStay => {
-                ("announced-servers-stay", "a browse list outlasts a lost announcement")
-            }
-        }
+        let title = match self {
+            OneMaster => "one master browser a subnet",
+            ElectionsEnd => "a browser election comes to an end",
+            NameGoesWithRole => "only a master browser keeps the 1D name",
+            SilentServersGo => "a silent server leaves the browse list",
+            AnnouncedServersStay => "a browse list outlasts a lost announcement",
+        };
+        (NAMES[self as usize], title)
     }
 }
 

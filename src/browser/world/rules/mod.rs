@@ -6,6 +6,7 @@ mod elections;
 mod master_name;
 mod one_master;
 
+pub(super) use breach::NAMES;
 pub(super) use one_master::SeveralMasters;
 
 use super::frames::SentFrames;

@@ -14,7 +14,7 @@ use crate::measure::figures::some_of;
 use crate::registry::{KeyPath, RegKey};
 use crate::scenario::{Narrator, Plan, Saying};
 use crate::sim::{Happening, HostId, World};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// What arbitrations and reservations are about, whatever the disk is called.
@@ -35,6 +35,8 @@ struct NodeMemory {
     keys: BTreeMap<u64, RegKey>,
     /// Checkpoints whose file is being written, by their resources.
     writing: Vec<ResourceId>,
+    /// Keys that were restored, and whose resources have not started since.
+    restored: BTreeSet<u64>,
     challenges_since: Option<SimTime>,
 }
 
@@ -59,7 +61,15 @@ impl Narrator for ClusterNarrator {
             ClusterNews::Key { key, event, .. } => known.key(key, event, node, now),
             ClusterNews::ResourceRuns { resource, runs } => {
                 let does = if runs { "starts" } else { "stops" };
-                let says = format!("{does} the code of {}", now.resource(node, resource));
+                let mut says = format!("{does} the code of {}", now.resource(node, resource));
+                for (.., key) in checkpoints(node, now).into_iter().filter(|it| it.0 == resource) {
+                    let is = if known.restored.remove(&key_number(&key)) {
+                        "restored"
+                    } else {
+                        "not restored"
+                    };
+                    says.extend(runs.then(|| format!(", with {key} {is}")));
+                }
                 Some((Change, says, about(resource, node, now)))
             }
             ClusterNews::ResourceError { resource, error } => {
@@ -94,6 +104,7 @@ impl NodeMemory {
     ) -> Option<Saying> {
         let (of, _, key) =
             checkpoints(node, now).into_iter().find(|it| key_number(&it.2) == number)?;
+        self.restored.extend((event == KeyEvent::Restored).then_some(number));
         let content = now.registry(node)?.key(&key);
         let before = self.keys.insert(number, content.cloned().unwrap_or_default());
         let mut changes = Vec::new();
@@ -108,7 +119,7 @@ impl NodeMemory {
                 };
                 (Change, format!("has an unsaved change in {key}: {values}{meanwhile}"))
             }
-            KeyEvent::Saved => (Routine, format!("reads {key} for its checkpoint")),
+            KeyEvent::Saved => (Change, format!("reads {key} for its checkpoint")),
             KeyEvent::Watched => (Routine, format!("watches {key} for changes")),
             KeyEvent::Unwatched => (Change, format!("watches {key} no more")),
             _ => return None,
@@ -181,7 +192,7 @@ impl NodeMemory {
                     .find(|it| (it.0, it.1) == (resource, number))?;
                 (
                     Change,
-                    format!("has saved the checkpoint of {key} to the quorum"),
+                    format!("has saved what it read of {key} to the quorum"),
                     vec![key.to_string()],
                 )
             }

@@ -1,0 +1,53 @@
+//! The stories in `docs/stories` show what their commands print: a block that begins with `$ winstorm` has
+//! the standard output of that command, of a sweep its failures. They take hundreds of runs, so a release
+//! build looks: `WINSTORM_REFRESH_STORIES=1 cargo test --release --test suite stories::` writes them anew.
+
+use crate::tidy::files;
+use std::process::Command;
+
+const REFRESH: &str = "WINSTORM_REFRESH_STORIES";
+const OPENING: &str = "```\n$ winstorm ";
+
+fn printed(command: &str) -> String {
+    let out = tempfile::tempdir().expect("a folder");
+    let words = command.split(' ').map(|word| {
+        if word.starts_with("out/") { out.path().into() } else { std::ffi::OsString::from(word) }
+    });
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_winstorm")).args(words).output().expect("it starts");
+    let (text, is_sweep) = (String::from_utf8_lossy(&output.stdout), command.starts_with("sweep"));
+    assert_eq!(output.status.code(), Some(is_sweep.into()), "{command}: {output:?}");
+    match text.split("\n\n").find(|part| is_sweep && part.starts_with("failures")) {
+        Some(failures) => format!("...\n{failures}\n...\n"),
+        None => text.into_owned(),
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "for release builds: .ci/run has it")]
+fn stories_show_what_their_commands_print() {
+    let stories = files(&["docs/stories"], &[".md"]);
+    assert_eq!(stories.len(), 3);
+    for path in stories {
+        let known = std::fs::read_to_string(&path).expect("a story");
+        let mut blocks = known.split(OPENING);
+        let mut right = blocks.next().expect("its beginning").to_string();
+        for block in blocks {
+            let (command, (_, prose)) =
+                block.lines().next().zip(block.split_once("```\n")).expect("a block");
+            right += &format!("{OPENING}{command}\n{}```\n{prose}", printed(command));
+        }
+        assert!(
+            ["sweep", "why", "shrink"]
+                .iter()
+                .all(|verb| right.contains(&format!("{OPENING}{verb}")))
+        );
+        match std::env::var_os(REFRESH) {
+            Some(_) => std::fs::write(&path, right).expect("it takes it"),
+            None => assert!(
+                right == known,
+                "{path:?} is out of date ({REFRESH}=1); it is to say\n{right}"
+            ),
+        }
+    }
+}
