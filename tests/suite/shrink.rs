@@ -102,6 +102,8 @@ fn what_is_left_is_small_round_and_without_chance_however_many_threads() {
         assert!(log.contains(line), "{line:?} is not in\n{log}");
     }
     assert!(shop.says(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
+    shop.write("big.toml", &text);
+    assert!(shop.says(1, "--budget 1h").contains("cannot be shrunk any further"));
 }
 
 #[test]
@@ -200,4 +202,40 @@ fn a_planted_mistake_needs_one_node_and_no_fault() {
         said.contains("restored-before-start/node/no-fault") && said.contains("without `planted`")
     );
     assert_eq!(plan.hosts.len(), 1);
+}
+
+/// A desk asks one server for a file server that only the other was told of.
+const TWO_SERVERS: &str = r#"
+title = "two servers"
+duration = "5min"
+subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
+link.line.joins = ["a", "b"]
+host.wins-a = { on = "a", wins = { partners = ["wins-b"], push_after_changes = 1 } }
+host.wins-b = { on = "b", wins = { partners = ["wins-a"], push_after_changes = 1 } }
+host.files = { on = "b", boot = "10s", nbt.servers = ["wins-b"] }
+host.desk = { on = "a", boot = "10s", nbt.servers = ["wins-a"] }
+step = [{ at = "4min", lookup = { host = "desk", name = "files" } }]
+expect = [{ always = "found", hosts_resolve = { hosts = "desk", name = "files" } }]
+"#;
+
+#[test]
+fn one_server_stands_in_for_two_but_none_would_be_trivial() {
+    let shop =
+        Workshop::with(&format!("{TWO_SERVERS}fault = [{{ at = '3min', crash = 'wins-a' }}]"));
+    let (_, _, plan) = shop.shrunk("");
+    assert_eq!((plan.hosts.len(), plan.faults.len()), (3, 1));
+}
+
+#[test]
+fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
+    // It is back in time only because it boots so fast.
+    let shop = Workshop::with(
+        "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
+         host = { files = { on = 'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\n\
+         fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
+         step = [{ at = '10min', lookup = { host = 'desk', name = 'files' } }]\n\
+         expect = [{ always = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+    );
+    let (said, text, plan) = shop.shrunk("--seed 4");
+    assert!(text.contains("boot_takes") && plan.hosts.len() == 2 && !said.contains("every seed"));
 }

@@ -6,6 +6,9 @@ use crate::explore::fingerprint::Fingerprint;
 use crate::scenario::{DrawnStory, Plan};
 use std::sync::Arc;
 
+/// How the label of a fault begins that stands for what a link or subnet lost of itself.
+pub(super) const OWN_LOSS: &str = "the usual loss on";
+
 /// A scenario with a run of it that has the failure.
 #[derive(Clone)]
 pub(super) struct Specimen {

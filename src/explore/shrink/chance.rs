@@ -1,16 +1,17 @@
 //! Chance is replaced by what happened: faults, workloads and boots as they were drawn; ranges and odds that
 //! are drawn again and again by one value with which the failure stays.
 
-use super::candidate::{Candidate, Specimen};
+use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
 use super::cuts::hosts_of;
 use super::layout::inline;
-use super::times::{ends_of, exactly, grain_within, time_at, time_form};
-use crate::base::Stream;
+use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
+use crate::base::{SimDuration, SimTime, Stream, Streams};
 use crate::measure::definition::slug;
 use crate::scenario::document::override_value;
 use crate::scenario::grammar::Kind;
 use crate::scenario::{Boot, Choose, DrawnFault, WorkDeed, WorkloadRef};
+use std::sync::Arc;
 
 /// Most occurrences that are written out: with more it is their number that matters.
 const FAULTS_MAX: usize = 2000;
@@ -18,6 +19,10 @@ const FAULTS_MAX: usize = 2000;
 const BOOTS_MAX: usize = 12;
 /// Of a fault that an expectation names, so many of the last occurrences are tried as the one it means.
 const MEANT_MAX: usize = 4;
+/// How long before a failure the packets may have been lost that it comes from.
+const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
+/// So many variants are tried before any that has more lines or harder faults.
+const PLAIN_VARIANTS: u64 = 24;
 const CERTAIN: &str = "100%";
 
 /// Every occurrence of a fault becomes an entry with its time, its length and its victims.
@@ -92,12 +97,17 @@ pub(super) fn workloads_as_drawn(best: &Specimen) -> Vec<Candidate> {
     candidates.collect()
 }
 
+fn add_deed<'a>(scenario: &'a mut Clause, deed: &WorkDeed) -> &'a mut Clause {
+    let list = scenario.set(deed.list, ClauseForm::List);
+    let entry = format!("[{{ at = '{}', {} }}]", exactly(deed.at.0), deed.keys);
+    list.parts.extend(Clause::read("", &override_value(0, 0, &entry), list.kind).parts);
+    list.parts.last_mut().expect("the keys of a deed are TOML")
+}
+
 fn add_deeds(scenario: &mut Clause, deeds: &[WorkDeed]) {
     let end = time_at(scenario, "duration").unwrap_or_default();
     for deed in deeds.iter().filter(|deed| deed.at.0 < end) {
-        let list = scenario.set(deed.list, ClauseForm::List);
-        let entry = format!("[{{ at = '{}', {} }}]", exactly(deed.at.0), deed.keys);
-        list.parts.extend(Clause::read("", &override_value(0, 0, &entry), list.kind).parts);
+        add_deed(scenario, deed);
     }
     for list in scenario.parts.iter_mut().filter(|list| deeds.iter().any(|it| it.list == list.key))
     {
@@ -139,6 +149,26 @@ pub(super) fn boots_as_drawn(best: &Specimen) -> Vec<Candidate> {
     })]
 }
 
+/// A link or subnet that loses some packets all the time loses all, from shortly before the failure on.
+pub(super) fn losses_as_faults(best: &Specimen) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for path in best.scenario.paths(|it| it.key == "loss" && matches!(it.kind, Kind::Odds)) {
+        let on = &best.scenario.at(&path[..path.len() - 1]).key;
+        for lead in LOSS_LEADS_S.map(SimDuration::from_secs) {
+            let (at, path) = (SimTime(best.broken_at.0.saturating_sub(lead.0)), path.clone());
+            let label = format!("{OWN_LOSS} {on}");
+            let keys = format!("loss = {{ on = {on:?}, odds = '{CERTAIN}' }}, label = {label:?}");
+            let deed = WorkDeed { at, list: "fault", keys };
+            all.push(Candidate::new(format!("{on} loses everything from {at} on"), move |it| {
+                let is_suspect = it.at(&path).is_suspect;
+                it.cut(&[&path]);
+                add_deed(it, &deed).is_suspect = is_suspect;
+            }));
+        }
+    }
+    all
+}
+
 /// What can stand in place of a value that is drawn from; nothing for any other.
 fn fixed_values(clause: &Clause) -> Vec<String> {
     let text = clause.text().unwrap_or_default();
@@ -173,8 +203,36 @@ pub(super) fn fixed_ranges(best: &Specimen) -> Vec<Candidate> {
     all
 }
 
+/// One of many variants, by its number, that may fail with more seeds: ranges stand still, times are shifted.
+pub(super) fn variant(of: Arc<Specimen>, number: u64) -> Candidate {
+    Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
+        let mut stream = Streams::new(number).stream("shrink/variant");
+        scenario.clone_from(&of.scenario);
+        if number > PLAIN_VARIANTS && stream.below(2) == 0 {
+            boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
+        }
+        if number > PLAIN_VARIANTS && of.demand == Demand::Rule && stream.below(4) == 0 {
+            double_faults(scenario);
+        }
+        if stream.below(4) != 0 {
+            fix_all(scenario, &mut stream);
+        }
+        (0..stream.below(4)).for_each(|_| shift(scenario, of.demand, &mut stream));
+    })
+}
+
+/// A disk that is twice as slow leaves twice the time to hit it at work.
+fn double_faults(scenario: &mut Clause) {
+    let Some(faults) = scenario.get_mut("fault") else { return };
+    faults.change_all(&mut |clause| {
+        if let (Kind::Number(_, most), Ok(number)) = (clause.kind, inline(clause).parse::<u64>()) {
+            clause.form = ClauseForm::Bare(number.saturating_mul(2).min(most).to_string());
+        }
+    });
+}
+
 /// All ranges become one of their values, and some odds certainty: a race needs all of them to stand still.
-pub(super) fn fix_all(scenario: &mut Clause, stream: &mut Stream) {
+fn fix_all(scenario: &mut Clause, stream: &mut Stream) {
     for path in left_to_chance(scenario) {
         let mut values = fixed_values(scenario.at(&path));
         if let Some((low, high)) = ends_of(scenario.at(&path)) {

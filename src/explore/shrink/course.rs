@@ -3,12 +3,13 @@
 
 use super::candidate::{Demand, Specimen};
 use super::chance::{
-    boots_as_drawn, faults_as_drawn, fixed_ranges, left_to_chance, workloads_as_drawn,
+    boots_as_drawn, faults_as_drawn, fixed_ranges, left_to_chance, losses_as_faults,
+    workloads_as_drawn,
 };
 use super::clause::ClauseForm;
 use super::cuts::{
     fewer_hosts, fewer_keys, fewer_onlookers, fewer_subnets, fewer_tables, fewer_workloads,
-    less_story, much_less_story, shorter_texts,
+    less_story, merged_hosts, much_less_story, plainer_names, shorter_texts,
 };
 use super::layout::COLUMNS_MAX;
 use super::original::{controls_of, original};
@@ -35,13 +36,14 @@ const MANY_TRIES: u64 = 64;
 /// With more faults than this a scenario is not understood at a glance, and worth more effort.
 const FEW_FAULTS: usize = 3;
 /// Variants among which one is looked for that fails with every seed.
-const VARIANTS: u64 = 600;
+const VARIANTS: u64 = 1000;
 /// The seeds with which the result is tried in the end. The search uses none of them.
 const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
 
 const TIME: &[Reduction] = &[fewer_onlookers, earlier_ends, shorter_pauses];
-const WORLD: &[Reduction] = &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables];
-const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts];
+const WORLD: &[Reduction] =
+    &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables, merged_hosts];
+const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts, plainer_names];
 
 /// How to shrink.
 pub struct ShrinkOptions<'a> {
@@ -147,6 +149,7 @@ fn make_steady(search: &mut Shrinker<'_>, first: &Specimen, details: &[Reduction
     let steadiness = search.best.steadiness;
     search.venture(details, if steadiness == PANEL { PANEL } else { steadiness / 3 });
     search.trial.stop_at = STEADY_UNTIL;
+    search.reduce(&[losses_as_faults], 1);
     search.make_steadier(VARIANTS);
     search.trial.stop_at = TIDY_UNTIL;
     search.make_longer(first.plan.duration.0);
@@ -226,6 +229,10 @@ fn remarks(
     let drawn = Vec::from_iter(workloads.chain(ranges));
     if !drawn.is_empty() {
         all.push(format!("still drawn: {}", drawn.join(", ")));
+    } else if (1..PANEL).contains(&best.steadiness) {
+        all.push(
+            "the seed still matters: protocols and disks draw what no scenario can state".into(),
+        );
     }
     all
 }

@@ -1,7 +1,7 @@
 //! Less of everything: expectations, faults and steps, hosts, subnets, keys. Much goes at once where it can:
 //! all, then halves, then quarters, as in delta debugging (Zeller and Hildebrandt 2002).
 
-use super::candidate::{Candidate, Demand, Specimen};
+use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY, SWARM};
 use super::layout::inline;
 use super::times::story_of;
@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 
 /// A list is cut into no more pieces than this: of thousands that are needed, one less is no gain.
 const PIECES_MAX: usize = 128;
+/// Among more hosts than this, none is tried in place of another.
+const MERGED_MAX: usize = 16;
 
 /// The whole of a list, its halves, its quarters, and so on.
 fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
@@ -81,6 +83,39 @@ pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
     pieces(&names).into_iter().skip(1).map(candidate).collect()
 }
 
+/// One host does the work of another that has the same services: one server instead of two.
+pub(super) fn merged_hosts(best: &Specimen) -> Vec<Candidate> {
+    let entries = best.scenario.below("host");
+    let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
+    let hosts = Vec::from_iter(hosts);
+    let mut all = Vec::new();
+    for (gone, entry) in hosts.iter().rev().filter(|_| hosts.len() <= MERGED_MAX) {
+        let services = || entry.parts.iter().filter(|part| part.form == ClauseForm::Table);
+        let can_stand_in = |other: &Clause| services().all(|it| other.get(&it.key).is_some());
+        let heir = hosts.iter().find(|(name, other)| name != gone && can_stand_in(other));
+        let is_named = !references_to(&best.scenario, gone).is_empty();
+        let Some((heir, _)) = heir.filter(|_| is_named) else { continue };
+        let (gone, heir) = (gone.clone(), heir.clone());
+        all.push(Candidate::new(format!("{heir} in place of {gone}"), move |scenario| {
+            for path in references_to(scenario, &gone) {
+                scenario.at_mut(&path).form = ClauseForm::Text(heir.clone());
+            }
+            remove_hosts(scenario, &BTreeSet::from([gone.clone()]));
+        }));
+    }
+    all
+}
+
+fn references_to(scenario: &Clause, host: &str) -> Vec<ClausePath> {
+    let paths = scenario.paths(|it| can_name_hosts(it) && it.text() == Some(host));
+    paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
+}
+
+/// `desk-{7}` becomes `desk-7` when nothing uses its number any more.
+pub(super) fn plainer_names(_: &Specimen) -> Vec<Candidate> {
+    vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &BTreeSet::new()))]
+}
+
 fn names_in(template: &str) -> Vec<String> {
     expand(template).into_iter().flatten().map(|made| made.name).collect()
 }
@@ -130,8 +165,8 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
     let words = Vec::from_iter(names.iter().map(|it| &it[before.len()..it.len() - after.len()]));
     let with = |inner: String| format!("{before}{{{inner}}}{after}");
     match words[..] {
-        _ if names.is_empty() || names == names_in(template) => template.to_string(),
         [_] if !uses_number => names[0].clone(),
+        _ if names.is_empty() || names == names_in(template) => template.to_string(),
         [first, .., last] if names == names_in(&with(format!("{first}..{last}"))) => {
             with(format!("{first}..{last}"))
         }
@@ -172,6 +207,7 @@ fn without_each(best: &Specimen, wanted: fn(&Clause) -> bool) -> Vec<Candidate> 
         // The program has one code page for all its threads.
         (EXPECT | SWARM | "code_page", _) => false,
         (section, _) if path.len() <= 2 && (section == "host" || STORY.contains(&section)) => false,
+        ("fault", "label") => !inline(scenario.at(path)).contains(OWN_LOSS),
         ("host", "count") | ("fault", "at" | "family") => false,
         ("fault" | "workload", "lasts" | "until") => best.demand == Demand::Rule,
         _ => true,

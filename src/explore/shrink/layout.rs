@@ -1,6 +1,6 @@
 //! A scenario as TOML in few lines: inline tables where they fit, dotted keys where they do not.
 //!
-//! Without headers the file can keep the order of a story: what is there, what happens, what must hold.
+//! It has the order of a story: what is there, what happens, what must hold.
 
 use super::clause::{Clause, ClauseForm, EXPECT};
 

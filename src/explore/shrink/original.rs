@@ -69,7 +69,8 @@ pub(super) fn original(
 
 fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
     let expect = plan.expects.iter().find(|expect| expect.title() == failure.title());
-    match expect.map(|expect| (&expect.kind, &expect.condition.how)) {
+    let is_rule = failure.breach.as_ref().is_some_and(|breach| breach.rule.is_some());
+    match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.how)) {
         None => Demand::Rule,
         Some((ExpectKind::Reach(_), _)) => Demand::Enough,
         Some((ExpectKind::Always(_), How::Measure(it))) if it.limit.at_most.is_none() => {

@@ -3,7 +3,7 @@
 //! Threads only try ahead. What comes out does not depend on their number, unless the budget ends first.
 
 use super::candidate::{Candidate, Specimen};
-use super::chance::{boots_as_drawn, fix_all};
+use super::chance::variant;
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
@@ -77,26 +77,14 @@ impl Shrinker<'_> {
 
     /// Looks among so many variants for values and times with which more seeds fail, until all do.
     pub fn make_steadier(&mut self, variants: u64) {
-        let first = self.best.clone();
-        let variant = |best: &Specimen, number| {
-            // Half of them begin anew: the best has no ranges left to choose from.
-            let best = if number % 8 < 4 { &first } else { best };
-            let from = best.scenario.clone();
-            // Hosts of one entry that boot at different times cost lines: that is not tried first.
-            let (demand, has_boots) = (best.demand, number > PANEL && number % 2 == 1);
-            let boots = if has_boots { boots_as_drawn(best) } else { Vec::new() };
-            let says = format!("less left to the seed, variant {number}");
-            Candidate::new(says, move |scenario| {
-                let mut stream = Streams::new(number).stream("shrink/steady");
-                scenario.clone_from(&from);
-                boots.iter().for_each(|boots| (boots.change)(scenario));
-                if number % 4 != 0 {
-                    fix_all(scenario, &mut stream);
-                }
-                (0..stream.below(4)).for_each(|_| shift(scenario, demand, &mut stream));
-            })
+        let first = Arc::new(self.best.clone());
+        // Half of them begin anew: the best has no ranges left to choose from.
+        let all = |best: &Specimen| {
+            let both = [first.clone(), Arc::new(best.clone())];
+            Vec::from_iter(
+                (1..=variants).zip(both.iter().cycle()).map(|(n, of)| variant(of.clone(), n)),
+            )
         };
-        let all = |best: &Specimen| Vec::from_iter((1..=variants).map(|it| variant(best, it)));
         let mut from = 0;
         while self.best.steadiness < PANEL
             && let Some(kept) = self.keep_first(&all(&self.best), from, 1, self.best.steadiness + 1)

@@ -3,7 +3,7 @@
 //! Most expectations can be broken by taking the server away. So whatever made the original pass is kept as a
 //! control: it has to make the smaller scenario pass too.
 
-use super::candidate::{Demand, Specimen};
+use super::candidate::{Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, EXPECT};
 use super::mend::mended;
 use super::times::{time_at, time_form};
@@ -24,7 +24,7 @@ pub(super) const OTHER_SEEDS: u64 = 8;
 pub(super) enum ControlRun {
     /// It is without what is suspect, which these words name.
     Without(String),
-    /// Its faults have no effect.
+    /// The faults that it has from the original have no effect.
     NoFaults,
     /// Its goals have so many nanoseconds more.
     MoreTime(u64),
@@ -177,7 +177,8 @@ impl Trial<'_> {
         });
         let Ok(mut plan) = plan else { return Ok(false) };
         // Their moments stay, since expectations refer to them.
-        for fault in plan.faults.iter_mut().filter(|_| *control == ControlRun::NoFaults) {
+        let faults = plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(OWN_LOSS));
+        for fault in faults.filter(|_| *control == ControlRun::NoFaults) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
         }
         let seeds =
