@@ -188,40 +188,34 @@ fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
 }
 
 #[test]
-fn a_planted_mistake_needs_one_node_and_no_fault() {
-    let text =
-        std::fs::read_to_string("scenarios/cluster/planted-bugs.toml").expect("it is shipped");
-    let world = &text[..text.find("[[step]]").expect("it has steps")];
-    let shop = Workshop::with(
-        &world
-            .replace("16min", "1min")
-            .replace("planted = []", "planted = ['restore-after-online']"),
-    );
-    let (said, _, plan) = shop.shrunk("");
-    assert!(
-        said.contains("restored-before-start/node/no-fault") && said.contains("without `planted`")
-    );
-    assert_eq!(plan.hosts.len(), 1);
+fn a_planted_mistake_of_a_swarm_needs_two_hosts() {
+    let text = std::fs::read_to_string("scenarios/swarms/addresses.toml").expect("it is shipped");
+    let catalogue: toml::Table = include_str!("../planted.toml").parse().expect("it is TOML");
+    let seed = &catalogue["lease-not-written"]["seed"];
+    let options = format!("--seed {seed} --set vary.planted=lease-not-written");
+    let (said, _, plan) = Workshop::with(&text).shrunk(&options);
+    assert!(said.contains("as lease-kept/") && said.contains("passes  without `planted`"));
+    assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
 }
 
 /// A desk asks one server for a file server that only the other was told of.
 const TWO_SERVERS: &str = r#"
 title = "two servers"
-duration = "5min"
+duration = "45min"
 subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
 link.line.joins = ["a", "b"]
-host.wins-a = { on = "a", wins = { partners = ["wins-b"], push_after_changes = 1 } }
-host.wins-b = { on = "b", wins = { partners = ["wins-a"], push_after_changes = 1 } }
+host.wins-a = { on = "a", wins = { partners = ["wins-b"] } }
+host.wins-b = { on = "b", wins = { partners = ["wins-a"] } }
 host.files = { on = "b", boot = "10s", nbt.servers = ["wins-b"] }
 host.desk = { on = "a", boot = "10s", nbt.servers = ["wins-a"] }
-step = [{ at = "4min", lookup = { host = "desk", name = "files" } }]
+step = [{ at = "44min", lookup = { host = "desk", name = "files" } }]
 expect = [{ always = "found", hosts_resolve = { hosts = "desk", name = "files" } }]
 "#;
 
 #[test]
 fn one_server_stands_in_for_two_but_none_would_be_trivial() {
     let shop =
-        Workshop::with(&format!("{TWO_SERVERS}fault = [{{ at = '3min', crash = 'wins-a' }}]"));
+        Workshop::with(&format!("{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"));
     let (_, _, plan) = shop.shrunk("");
     assert_eq!((plan.hosts.len(), plan.faults.len()), (3, 1));
 }
