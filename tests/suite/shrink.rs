@@ -230,6 +230,25 @@ fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
          step = [{ at = '10min', lookup = { host = 'desk', name = 'files' } }]\n\
          expect = [{ always = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
     );
-    let (said, text, plan) = shop.shrunk("--seed 4");
+    let (said, text, plan) = shop.shrunk("--seed 4 --log tried.txt");
+    assert!(
+        shop.read("tried.txt")
+            .contains("boot_takes: a trivial failure: it does not pass with another seed")
+    );
     assert!(text.contains("boot_takes") && plan.hosts.len() == 2 && !said.contains("every seed"));
+}
+
+#[test]
+fn another_failure_does_not_count() {
+    // Without the laptop the same expectation fails, at the desk.
+    let shop = Workshop::with(
+        "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
+         host = { files.on = 'a', desk.on = 'a', laptop.on = 'a' }\n\
+         fault = [{ at = '1min', power_cut = 'files' }]\n\
+         step = [{ at = '2min', lookup = { host = 'laptop', name = 'files' } }]\n\
+         workload.day.lookups = { hosts = 'desk', names = 'files', every = '2s', from = '121s' }\n\
+         expect = [{ always = 'found', hosts_resolve = { hosts = ['desk', 'laptop'], name = 'files' } }]",
+    );
+    assert!(shop.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
+    assert!(shop.read("tried.txt").contains("another failure: found/desk/during-fault"));
 }
