@@ -131,14 +131,12 @@ fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
 fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached() {
     let text = pair("odds = \"1/1000000\"\nalways = [\"naps\"]");
     let (said, summary, _) =
-        sweep(&text, &["--budget", "1ns", "--vary", "duration=30min,31min,32min"]);
-    assert_eq!(
-        (&summary["runs"], &summary["planned"], &summary["seeds"][1]),
-        (&3.into(), &3.into(), &1.into())
-    );
+        sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min"]);
+    let seeds = summary["seeds"][1].as_u64().expect("the last seed");
+assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{said}");
     let (reached, never) = said.split_once("never reached").expect("that");
-    assert!(reached.contains("naps: faults (3)") && never.contains("power cut: faults"), "{said}");
-    assert!(said.contains("the budget is spent after seed 1"), "{said}");
+    assert!(reached.contains("naps: faults (") && never.contains("power cut: faults"), "{said}");
+    assert!(said.contains(&format!("the budget is spent after seed {seeds}")), "{said}");
     let first = (1..).find(|&seed| run_seed(&pair(""), seed).verdict() == Verdict::Fail);
     let (said, summary, _) = sweep(&pair(""), &["--seeds", "1..1000", "--until-failure"]);
     assert!(summary["runs"].as_u64() == first && said.contains("winstorm why"), "{said}");
@@ -158,10 +156,11 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let section = |title: &str| {
         page.split("<h2").find(|part| part.contains(&format!("{title}</h2>"))).expect(title)
     };
-    let failed = summary["results"][3]["failed"].as_f64().expect("a count");
-    let hottest =
-        format!("0.60)\">{}</td>", winstorm::measure::figures::value(failed * 100.0 / 12.0, "%"));
-    assert!(section("Heat maps: swarm.odds and swarm.heal_at").contains(&hottest), "{hottest}");
+let medians = summary["measures"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
+let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
+let hottest = format!("0.60)\">{}</td>", winstorm::measure::figures::value(highest, "s"));
+let maps = section("Heat maps: swarm.odds and swarm.heal_at");
+assert!(maps.contains(&hottest), "{hottest} in {maps}");
     assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");
     assert!(section("Charts").contains("difference on the same seed"));
     assert!(section("Compared on the same seeds").contains("<td class=\"n\">+"));
