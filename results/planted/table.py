@@ -92,6 +92,8 @@ many *seconds*. *Named*: whether the host, object and step of the catalogue stan
 
 The catalogue was written before `why` was tried on it, and is unchanged. At that first try `why` named 12 of 23. Its
 words and its weights were then improved with the misses in view, so expect less of new mistakes than the table shows.
+In a second blind trial, on the `harm` of 20 scenarios of `scenarios/kb`, it named 3 (7 by a lenient count), and was
+improved again. Most of those are things that a machine leaves undone, and for these `why` has no line.
 """)
     print("|", " | ".join(COLUMNS), "|\n" + "|---" * len(COLUMNS) + "|")
 

@@ -5,7 +5,7 @@ use super::failed::{CODES, ChosenFailure};
 use super::run::SummaryFormat;
 use crate::measure::figures::so_many;
 use crate::measure::{NearRun, NonePasses};
-use crate::report::{about_run, diff_json, diff_text};
+use crate::report::{about_failure, diff_json, diff_text};
 use clap::Args;
 
 #[derive(Args, Debug)]
@@ -35,7 +35,10 @@ pub(super) fn main(arguments: &DiffArguments) -> Result<Exit, Exit> {
             let less = (faults > 0)
                 .then(|| format!(", and {} with one fault less", so_many(faults as u64, "run")));
             eprintln!("no run passes: {seeds} other seeds were tried{}", less.unwrap_or_default());
-            eprintln!("so it is hardly bad luck:  {}", about_run("why", &failed.result));
+            eprintln!(
+                "so it is hardly bad luck:  {}",
+                about_failure("why", &failed.result, &failed.failure)
+            );
             Exit::Failed
         })?,
     };

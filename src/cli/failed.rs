@@ -61,10 +61,14 @@ impl ChosenFailure {
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
         let failure = match &self.failure {
             None => first,
-            Some(words) => failed().find(|one| one.title().contains(words)).ok_or_else(|| {
-                let names: Vec<String> = failed().map(|one| format!("`{}`", one.title())).collect();
-                mistake!("--failure {words}: what fails is {}", names.join(", "))
-            })?,
+            Some(words) => failed()
+                .filter(|one| one.title().contains(words))
+                .min_by_key(|one| one.title() != *words)
+                .ok_or_else(|| {
+                    let names: Vec<String> =
+                        failed().map(|one| format!("`{}`", one.title())).collect();
+                    mistake!("--failure {words}: what fails is {}", names.join(", "))
+                })?,
         };
         Ok(FailedRun { failure: failure.clone(), plan, result, signals })
     }

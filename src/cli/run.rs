@@ -60,6 +60,9 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let until =
         arguments.until.as_deref().map(|text| moment("--until", text, &plan)).transpose()?;
     let messages = arguments.messages.as_deref().map(|text| stretch(text, &plan)).transpose()?;
+    if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
+        return Err(mistake!("--messages begins after --until has ended the run"));
+    }
     let asked = asked_hosts(&arguments.registry, &plan)?;
     arguments.out.as_deref().map_or(Ok(()), |out| apart_from(out, &plan.files))?;
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();

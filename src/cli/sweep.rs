@@ -146,7 +146,7 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         eprintln!("what was written is kept: the same command goes on with it");
         return Err(fault(&error));
     }
-    if is_spent() && swept.seeds != options.seeds {
+    if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
         eprintln!("the budget is spent after seed {}", swept.seeds.end());
     }
     tell_of_twins(&swept);

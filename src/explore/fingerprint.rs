@@ -71,7 +71,7 @@ impl fmt::Display for Fingerprint {
 }
 
 /// A host's name without what tells it from its like.
-fn role_of(name: &str) -> &str {
+pub(super) fn role_of(name: &str) -> &str {
     let is_digit = |c: char| c.is_ascii_digit();
     match name.rsplit_once(['-', '_']) {
         Some((stem, last)) if last.trim_matches(is_digit).len() <= 1 => stem,

@@ -3,6 +3,7 @@
 use crate::base::hash_bytes;
 use crate::measure::IncidentKind::{Change, Decision, Life, Routine};
 use crate::measure::PacketWords;
+use crate::measure::figures::some_of;
 use crate::measure::lookups::LookupResult;
 use crate::net::{PacketHeader, TcpSegment, Transport};
 use crate::protocols::protocols;
@@ -95,9 +96,12 @@ pub(super) fn lookup_in_words(Ended { lookup, name, found }: &Ended<'_>) -> Sayi
         LookupResult::Ghost => ": that machine is down",
         _ => "",
     };
-    let says = match found.first() {
-        None => format!("gives up its look-up of {name} after {took}"),
-        Some(address) => format!("finds {name} at {address} after {took}{flaw}"),
+    let says = match found {
+        [] => format!("gives up its look-up of {name} after {took}"),
+        all => format!(
+            "finds {name} at {} after {took}{flaw}",
+            some_of(all.iter().map(ToString::to_string))
+        ),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
     (kind, says, vec![name.to_string()])

@@ -29,7 +29,11 @@ fn of_any_host(glance: &Glance<'_>, out: &mut StateTables) {
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
     out.row(HOSTS, &[&state, &glance.plan.subnets[host.subnet().index()].name, &address]);
-    if let Some(cpu) = host.hardware().filter(|_| host.is_up()).map(|hardware| hardware.cpu()) {
+    if let Some(cpu) = host
+        .hardware()
+        .filter(|_| away(glance.me, glance.world).is_none())
+        .map(|hardware| hardware.cpu())
+    {
         let [changes, queries, segments] =
             [NAME_CHANGES, QUERIES, REPLICATION].map(|queue| cpu.waiting(queue));
         out.row(

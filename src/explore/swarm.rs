@@ -22,8 +22,8 @@ pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams)
 /// Holds faults against budgets when they are about to begin: only then is it known whom a role means.
 pub(super) struct Budgets {
     families: Vec<String>,
-    /// Faults that have begun: their ends and their victims.
-    lasting: Vec<(SimTime, Vec<HostRef>)>,
+    /// Faults that have begun: since when their victims have had no rest, their ends, and the victims.
+    lasting: Vec<(SimTime, SimTime, Vec<HostRef>)>,
     withheld: u64,
     /// When a fault first went beyond which.
     beyond: Option<(SimTime, String)>,
@@ -42,7 +42,12 @@ impl Budgets {
             return true;
         };
         let until = next.until.unwrap_or(next.from);
-        self.lasting.retain(|(until, _)| *until > next.from);
+        let prolonged = self
+            .lasting
+            .iter()
+            .filter(|(_, end, hit)| *end >= next.from && hit.iter().any(|it| victims.contains(it)));
+        let since = prolonged.map(|(since, ..)| *since).min().unwrap_or(next.from);
+        self.lasting.retain(|(_, until, _)| *until > next.from);
         let is_exceeded = |budget: &&FaultBudget| {
             let count = match &budget.hosts {
                 None => self.lasting.len() + 1,
@@ -50,12 +55,12 @@ impl Budgets {
                     return false;
                 }
                 Some(hosts) => {
-                    let all = self.lasting.iter().flat_map(|(_, hit)| hit).chain(&victims);
+                    let all = self.lasting.iter().flat_map(|(.., hit)| hit).chain(&victims);
                     all.filter(|hit| hosts.contains(hit)).collect::<BTreeSet<_>>().len()
                 }
             };
             budget.at_once.is_some_and(|most| count as u64 > most)
-                || budget.lasts.is_some_and(|most| until.since(next.from) > most)
+                || budget.lasts.is_some_and(|most| until.since(since) > most)
         };
         match swarm.budgets.iter().find(is_exceeded) {
             Some(_) if swarm.withholds => {
@@ -67,7 +72,7 @@ impl Budgets {
             Some(budget) => _ = self.beyond.get_or_insert((next.from, budget.says.clone())),
             None => {}
         }
-        self.lasting.push((until, victims));
+        self.lasting.push((since, until, victims));
         true
     }
 

@@ -104,6 +104,7 @@ impl Timeline {
                 (true, None) => hosts(),
                 (true, Some(why)) => format!("{}, {why}", hosts()),
             },
+            is_in_vain: o.in_vain.is_some(),
             packets: None,
         }
     }

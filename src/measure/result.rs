@@ -266,6 +266,9 @@ pub struct FaultSpan {
     pub until: SimTimeSecs,
     /// The hosts it really hit, in words: `node-2`, `nobody`. Empty for faults that hit no hosts.
     pub hit: String,
+    /// Whether it found nothing to do; `hit` says why.
+    #[serde(skip)]
+    pub is_in_vain: bool,
     /// What it did to packets; `None` for faults that do nothing to any.
     pub packets: Option<PacketsHit>,
 }

@@ -1,8 +1,8 @@
 //! Commands as the program prints them: whatever names are in them, a line can be pasted into a POSIX shell.
 
 use crate::base::{SimDuration, visible};
-use crate::measure::RunResult;
 use crate::measure::sweep::Sweep;
+use crate::measure::{ExpectationResult, RunResult};
 use std::path::Path;
 
 /// A command as one types it.
@@ -33,9 +33,16 @@ pub(super) fn again(result: &RunResult) -> String {
     run_command(&result.scenario, result.seed, &result.overrides, until)
 }
 
-/// The command that asks something about the same history: `why`, `shrink`.
-pub fn about_run(verb: &str, result: &RunResult) -> String {
+/// The command that asks something about a failure of the same history: `why`, `shrink`.
+pub fn about_failure(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
+    let which = (result.first_failure() != Some(failure)).then(|| failure_option(&failure.title()));
     command(verb, &result.scenario, ["--seed", &result.seed.to_string()], &result.overrides)
+        + &which.unwrap_or_default()
+}
+
+/// What such a command ends with if a run has several failures.
+pub(super) fn failure_option(title: &str) -> String {
+    format!(" --failure={}", quoted(title))
 }
 
 /// The command that looks for a seed with which the same scenario fails.

@@ -11,7 +11,7 @@ pub(super) fn clock(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_string();
     }
-    let millis = (seconds.max(0.0) * 1000.0).round() as u64;
+    let millis = (seconds.max(0.0) * 1e6).round() as u64 / 1000; // cut off, as `SimTime` shows it
     let (total, millis) = (millis / 1000, millis % 1000);
     let (days, rest) = (total / 86_400, total % 86_400);
     let days = if days > 0 { format!("{days}d ") } else { String::new() };

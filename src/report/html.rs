@@ -72,10 +72,14 @@ impl Html {
             Some(name) => element("th", "n", name),
             None => element("th", "", name),
         };
+        // On a telephone a row with a command is stacked, and each cell says what it is.
+        let label =
+            |(n, name): (usize, &&str)| format!("--c{n}:{:?};", name.trim_start_matches('#'));
+        let labels = escape(&head.iter().enumerate().map(label).collect::<String>());
         let head = (!head.is_empty()).then(|| head.iter().map(th).collect::<String>());
-        self.markup(match head {
-            Some(_) => "<div class=\"wide\" tabindex=\"0\"><table>",
-            None => "<div><table class=\"list\">",
+        self.markup(&match head {
+            Some(_) => format!("<div class=\"wide\" tabindex=\"0\" style=\"{labels}\"><table>"),
+            None => "<div><table class=\"list\">".into(),
         });
         for row in head.into_iter().chain(rows.map(|cells| cells.as_ref().concat())) {
             self.markup(&format!("<tr>{row}</tr>"));

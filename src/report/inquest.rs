@@ -1,7 +1,7 @@
 //! What `why`, `diff` and `when` print.
 
 use super::chart::{Chart, ChartLine};
-use super::command::about_run;
+use super::command::about_failure;
 use super::format::title_of;
 use super::json::reason_json;
 use super::summary::{
@@ -38,7 +38,15 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
         reasons(&mut out, chain, style);
     }
     more(&mut out, why.all.len(), chain.len(), " with --full");
-    out + &format!("\n{}  {}\n", style.paint(Paint::Dim, "smaller"), about_run("shrink", result))
+    let next =
+        [("compare", "diff"), ("born   ", "when"), ("smaller", "shrink")].map(|(label, verb)| {
+            format!(
+                "{}  {}\n",
+                style.paint(Paint::Dim, label),
+                about_failure(verb, result, &why.failure)
+            )
+        });
+    out + "\n" + &next.concat()
 }
 
 /// The same as one object: `brief` and `chain` hold `time_ns`, `who` and `says`.

@@ -28,7 +28,7 @@ mod ticks;
 mod timeline;
 
 pub use chart::{Chart, charts};
-pub use command::{about_run, path_word, search_command, shell_line, sweep_command};
+pub use command::{about_failure, path_word, search_command, shell_line, sweep_command};
 pub use folder::Folder;
 pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use json::{json, json_pretty};

@@ -4,7 +4,7 @@
 //! Lines keep within the width of [`Style`]; columns align; without colour the text has no control
 //! characters, so it reads the same in a pipe, a file and a test.
 
-use super::command::{about_run, again};
+use super::command::{about_failure, again};
 use super::format::{called_in, clock, duration, seconds_per, title_of, value};
 use super::timeline::{self, fault_figures};
 use crate::base::visible;
@@ -100,11 +100,11 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     numbers(&mut out, result, style);
     out.push('\n');
     files(&mut out, &extras.files, style);
-    if result.why.is_some() {
+    if let Some(why) = &result.why {
         out.push_str(&format!(
             "{}  {}\n",
             style.paint(Paint::Dim, "cause"),
-            about_run("why", result)
+            about_failure("why", result, &why.failure)
         ));
     }
     out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), again(result)));

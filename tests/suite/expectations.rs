@@ -336,6 +336,16 @@ fn answers_that_never_were_right_are_wrong() {
 }
 
 #[test]
+fn rules_hold_or_are_broken_one_by_one() {
+    use Verdict::{Fail, Pass};
+    let planted = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
+    check(
+        planted.split_once("expect = ").expect("its own expectation").0,
+        &[(Fail, "always", "rules_hold = true"), (Pass, "always", "rules_hold = ['granted-only']")],
+    );
+}
+
+#[test]
 fn every_condition_has_both_verdicts_here() {
     let source = include_str!("expectations.rs");
     // Registries and clusters, which come last, have tests of their own.

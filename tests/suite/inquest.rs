@@ -201,7 +201,7 @@ fn a_seed_that_passes_and_a_scenario_that_always_fails_are_said_to() {
         OUTAGE,
         r#"expect = [{ always = "quiet", measure = { name = "net.packets", at_least = 9999 } }]"#,
     ];
-    says(&ask(0, &["why"], &never), &["no fault is to blame"]);
+    says(&ask(0, &["why"], &never), &["in the same way without any fault"]);
     says(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);
     says(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
     says(&ask(2, &["why", "--failure", "loud"], &never), &["what fails is `quiet`"]);
@@ -236,5 +236,80 @@ fn show_has_the_state_of_its_moment() {
             )),
             parts,
         );
+    }
+}
+
+#[test]
+fn a_fault_that_found_nothing_to_do_is_not_blamed_nor_a_step_that_only_asks() {
+    let twice = OUTAGE.replace("power_cut = \"printer\"", "crash = \"wins\"");
+    let why = json(&["why", "--full"], &[&twice, FINDS]);
+    says(&lines(&why["brief"]), &["wins loses power"]);
+    says(&lines(&why["chain"]), &["off already", "without it there is nothing to judge"]);
+}
+
+#[test]
+fn the_next_command_is_about_the_same_failure() {
+    let early = r#"[{ goal = "early", server_knows = { server = "wins", name = "desk" }, within = "9s" }, {"#;
+    let both = FINDS.replace("[{", early);
+    says(
+        &ask(0, &["why", "--failure", "finds"], &[OUTAGE, &both]),
+        &["--seed 1 --failure='the desk finds files'"],
+    );
+    assert!(!ask(0, &["why"], &[OUTAGE, &both]).contains("--failure"));
+}
+
+#[test]
+fn a_fault_of_the_network_is_told_with_the_message_that_it_stopped() {
+    let pull = r#"
+host.hub = { on = "office", wins = { partners = ["spoke"], pull_interval = "10min" } }
+host.spoke = { on = "office", wins = { partners = ["hub"], pull_interval = "10min" } }
+host.new = { on = "office", boot = "3min", nbt.servers = ["hub"] }
+host.user = { on = "office", nbt = { servers = ["spoke"], node_type = "P" } }
+workload.day.lookups = { hosts = "user", names = "new", every = "20s", from = "15min" }
+fault = [{ at = "9min", lasts = "4min", partition = ["hub", "spoke"] }]
+expect = [{ goal = "known", server_knows = { server = "spoke", name = "new" }, within = "18min" }]"#;
+    says(&lines(&json(&["why"], &[pull])["brief"]), &["connect to port 42, which is lost"]);
+}
+
+#[test]
+fn a_slow_failover_is_told_by_what_the_survivor_does_and_its_page_has_the_outage() {
+    let cluster = r#"
+host."node-{1..2}" = { on = "office", profile = "w2k", service.Orders.starts_in = "1s" }
+fault = [{ at = "9min", power_cut = "owner of sales" }]
+expect = [{ goal = "back", group_online = "sales", after = "9min 1s", within = "14s" }]
+[cluster.shop]
+nodes = ["node-1", "node-2"]
+networks.office = "all"
+quorum = "quorum"
+address = "10.1.0.40"
+disk.quorum.letter = "Q"
+group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#;
+    let why = json(&["why"], &[cluster]);
+    says(
+        &lines(&why["chain"]),
+        &["the deadline for a heartbeat has expired", "breaks the reservations"],
+    );
+    let out = tempfile::tempdir().expect("a folder");
+    ask(1, &["run", "--out", out.path().to_str().expect("text")], &[cluster]);
+    let page = std::fs::read_to_string(out.path().join("report.html")).expect("a page");
+    assert!(page.contains("group sales out of service for "));
+}
+
+#[test]
+fn the_harm_of_an_article_is_named() {
+    for (article, said) in [
+        ("Q139985", "at 10.1.0.11, 10.3.0.10 after"),
+        ("Q140978", "middle-new changes STOCK<1C>"),
+        ("Q224999", "new-2 cluster service ends"),
+        ("Q257905", "the quorum log of new is deleted"),
+    ] {
+        let file = format!("scenarios/kb/{article}.toml");
+        let text: toml::Table =
+            std::fs::read_to_string(&file).expect("a file").parse().expect("TOML");
+        let harm =
+            text["kb"]["harm"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
+        let command = ["why", &file].into_iter().chain(harm.flat_map(|set| ["--set", set]));
+        let output = stdout(&expect_code(0, &Vec::from_iter(command)));
+        says(output.split("backwards").next().expect("three lines"), &[said]);
     }
 }

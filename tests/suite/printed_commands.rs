@@ -74,7 +74,8 @@ fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
     assert_eq!(sweep.status.code(), Some(1), "{}", said(&sweep));
     assert!(said(&sweep).contains("2 of 2 runs (100 %), first with seed 1"), "{}", said(&sweep));
     for again in commands(&said(&sweep)) {
-        assert_eq!(paste(&place, &again).status.code(), Some(1), "{again}");
+        let code = if again.starts_with("winstorm why") { 0 } else { 1 };
+        assert_eq!(paste(&place, &again).status.code(), Some(code), "{again}");
     }
 }
 

@@ -252,3 +252,13 @@ fn another_failure_does_not_count() {
     assert!(shop.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
     assert!(shop.read("tried.txt").contains("another failure: found/desk/during-fault"));
 }
+
+#[test]
+fn another_finding_of_the_same_expectation_does_not_count() {
+    let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
+    let shop = Workshop::with(&format!("{service}\n[[fault]]\nat = '80s'\npower_cut = 'node-1'"));
+    shop.says(0, "--budget 1h --out small.toml --failure nothing");
+    let result = run("", &shop.plan("small.toml"), RunOptions::default()).expect("it runs");
+    let found = &result.first_failure().expect("it fails").detail;
+    assert!(found.contains("it is"), "it is about a value, not about a node that is off: {found}");
+}

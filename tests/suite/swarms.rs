@@ -96,6 +96,17 @@ fn a_budget_withholds_or_leaves_only_safety() {
 }
 
 #[test]
+fn faults_that_follow_each_other_on_a_host_last_as_one() {
+    let text = cuts("odds = \"100%\"\nbudget = [{ hosts = \"desk-*\", lasts = \"3min\" }]");
+    let withheld = |at: &str| {
+        let two =
+            format!("lasts = \"2min\", pause = \"desk-2\" }}, {{ at = \"{at}\", lasts = \"2min\"");
+        figure(&run_seed(&text.replace("lasts = \"1s\"", &two), 1), "swarm.withheld")
+    };
+    assert_eq!(["7min", "7min 30s", "8min", "9min"].map(withheld), [0.0, 1.0, 1.0, 0.0]);
+}
+
+#[test]
 fn what_a_swarm_cannot_mean_is_refused() {
     for (text, said) in [
         (pair("always = [\"nap\"]"), "did you mean `naps`"),
@@ -133,7 +144,7 @@ fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached()
     let (said, summary, _) =
         sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min"]);
     let seeds = summary["seeds"][1].as_u64().expect("the last seed");
-assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{said}");
+    assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{said}");
     let (reached, never) = said.split_once("never reached").expect("that");
     assert!(reached.contains("naps: faults (") && never.contains("power cut: faults"), "{said}");
     assert!(said.contains(&format!("the budget is spent after seed {seeds}")), "{said}");
@@ -156,11 +167,12 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let section = |title: &str| {
         page.split("<h2").find(|part| part.contains(&format!("{title}</h2>"))).expect(title)
     };
-let medians = summary["measures"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
-let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
-let hottest = format!("0.60)\">{}</td>", winstorm::measure::figures::value(highest, "s"));
-let maps = section("Heat maps: swarm.odds and swarm.heal_at");
-assert!(maps.contains(&hottest), "{hottest} in {maps}");
+    let medians =
+        summary["measures"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
+    let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
+    let hottest = format!("0.60)\">{}</td>", winstorm::measure::figures::value(highest, "s"));
+    let maps = section("Heat maps: swarm.odds and swarm.heal_at");
+    assert!(maps.contains(&hottest), "{hottest} in {maps}");
     assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");
     assert!(section("Charts").contains("difference on the same seed"));
     assert!(section("Compared on the same seeds").contains("<td class=\"n\">+"));

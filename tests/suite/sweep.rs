@@ -461,7 +461,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
     for width in [60, 80, 100] {
         let said = sweep_text(&swept, &extras, Style { colour: false, width });
         // A command stays whole, so that it can be pasted.
-        let mut lines = said.lines().filter(|line| !line.contains("winstorm run"));
+        let mut lines = said.lines().filter(|line| !line.contains("  winstorm "));
         let long = lines.find(|line| line.chars().count() > width);
         assert_eq!(long, None, "wider than {width}:\n{said}");
     }

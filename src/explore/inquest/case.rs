@@ -74,11 +74,15 @@ impl<'a> Inquest<'a> {
 
     /// How another run fails by the same expectation or rule, if it does.
     pub(super) fn breach_of<'r>(&self, other: &'r RunResult) -> Option<&'r Breach> {
-        let same = match self.breach.rule {
+        self.outcome_in(other)?.breach.as_ref().filter(|it| it.rule == self.breach.rule)
+    }
+
+    /// What came of the same expectation or rules in another run.
+    pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
+        match self.breach.rule {
             None => other.expectations.get(self.place()?),
             Some(_) => other.expectations.iter().rfind(|one| one.name == self.failure.name),
-        };
-        same?.breach.as_ref().filter(|it| it.rule == self.breach.rule)
+        }
     }
 
     /// How many runs like this one make so many events: work is limited by a count, so that answers are the

@@ -7,6 +7,7 @@
 use super::case::{Inquest, InquestError, without};
 use super::chronicle::Suspect;
 use super::reasons::{moments, without_figures};
+use crate::base::SimDuration;
 use crate::explore::run::RunOptions;
 use crate::measure::{NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
 use std::collections::{BTreeMap, VecDeque};
@@ -18,6 +19,9 @@ const SEARCH_RUNS: (usize, usize) = (2, 100);
 
 /// The nearest of so many passing seeds is taken.
 const SEEDS_COMPARED: usize = 8;
+
+/// What comes so much earlier or later is the same thing, shifted.
+const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
 impl Inquest<'_> {
     /// The nearest run that passes, or what was tried in vain.
@@ -70,7 +74,7 @@ impl Inquest<'_> {
             at,
             other,
             verdict,
-            rows: side_by_side(ours, theirs),
+            rows: side_by_side(ours, theirs, other),
         })
     }
 }
@@ -84,24 +88,32 @@ fn options_of(other: NearRun) -> RunOptions<'static> {
 
 /// Pairs what both runs do, and puts all in the order of time, from the last pair before the first
 /// difference.
-fn side_by_side(ours: Vec<Reason>, theirs: Vec<Reason>) -> Vec<[Option<Reason>; 2]> {
+fn side_by_side(
+    ours: Vec<Reason>,
+    theirs: Vec<Reason>,
+    other: NearRun,
+) -> Vec<[Option<Reason>; 2]> {
     let mut rows: Vec<[Option<Reason>; 2]> =
         ours.into_iter().map(|reason| [Some(reason), None]).collect();
     let mut left = theirs;
     // First what is the same to the nanosecond, so that a fault that is missing is not paired with its next
-    // time.
-    for exactly in [true, false] {
-        let key =
-            |it: &Reason| (exactly.then_some(it.at), it.who.clone(), without_figures(&it.says));
-        let mut open: BTreeMap<_, VecDeque<usize>> = BTreeMap::new();
+    // time. Only with another seed may the same thing come at any time.
+    let any = matches!(other, NearRun::Seed(_)).then_some(u64::MAX);
+    for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
+        let key = |it: &Reason| (it.who.clone(), without_figures(&it.says));
+        let mut open: BTreeMap<_, VecDeque<(u64, usize)>> = BTreeMap::new();
         for (place, row) in rows.iter().enumerate() {
             if let [Some(reason), None] = row {
-                open.entry(key(reason)).or_default().push_back(place);
+                open.entry(key(reason)).or_default().push_back((reason.at.0, place));
             }
         }
         left.retain(|reason| {
-            let twin = open.get_mut(&key(reason)).and_then(VecDeque::pop_front);
-            twin.inspect(|&place| rows[place][1] = Some(reason.clone())).is_none()
+            let Some(twins) = open.get_mut(&key(reason)) else { return true };
+            twins
+                .drain(..twins.partition_point(|twin| twin.0.saturating_add(within) < reason.at.0));
+            let is_near = twins.front().is_some_and(|twin| twin.0.abs_diff(reason.at.0) <= within);
+            let twin = if is_near { twins.pop_front() } else { None };
+            twin.inspect(|twin| rows[twin.1][1] = Some(reason.clone())).is_none()
         });
     }
     rows.extend(left.into_iter().map(|reason| [None, Some(reason)]));

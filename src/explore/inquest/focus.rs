@@ -6,7 +6,7 @@
 use super::case::Inquest;
 use super::chronicle::{Chronicle, Deed};
 use crate::base::{ActorId, SimTime};
-use crate::measure::{IncidentKind, mentions};
+use crate::measure::{IncidentKind, Letter, mentions};
 use std::collections::BTreeSet;
 
 /// So many of the latest deeds about the objects say who else is involved.
@@ -29,9 +29,14 @@ pub(super) struct Focus {
     /// The failure in words, and when it was.
     pub what: String,
     pub at: SimTime,
+    /// The beginnings of the words in which an expectation says what it wants.
+    topics: BTreeSet<String>,
     objects: Vec<String>,
     hosts: BTreeSet<ActorId>,
     involved: BTreeSet<ActorId>,
+    /// Hosts that have called for an involved one in vain since the last deed about the objects, and when
+    /// that was. It is for them to act, so what they do instead is the reason that nothing happens.
+    survivors: (BTreeSet<ActorId>, SimTime),
 }
 
 impl Focus {
@@ -45,14 +50,22 @@ impl Focus {
             Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
         });
         let hosts = [what, condition].into_iter().map(|text| {
-            let named =
-                case.plan.host_refs().filter(|&host| mentions(text, case.plan.name_of(host)));
+            let named = case.plan.host_refs().filter(|&host| {
+                [case.plan.name_of(host), &case.plan.group_of(host).template]
+                    .iter()
+                    .any(|name| mentions(text, name))
+            });
             BTreeSet::from_iter(named.map(|host| ActorId(host.0)))
         });
         let mut focus = Focus {
             objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
             hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
+            topics: stems(condition)
+                .filter(|_| case.breach.rule.is_none())
+                .map(String::from)
+                .collect(),
             involved: BTreeSet::new(),
+            survivors: (BTreeSet::new(), at),
             what: what.into(),
             at,
         };
@@ -69,8 +82,27 @@ impl Focus {
             .iter()
             .rev()
             .filter(|deed| focus.nearness(deed) >= Some(Nearness::Object));
+        let quiet = near.clone().next().map_or(at, |deed| deed.incident.at);
         focus.involved = near.take(INVOLVING_DEEDS).flat_map(parties).collect();
+        let since = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at > quiet);
+        let is_in_vain = |it: &Letter| {
+            !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
+        };
+        let calls = since.filter(|deed| {
+            deed.incident.about.is_empty() && deed.letter.as_ref().is_some_and(is_in_vain)
+        });
+        focus.survivors = (calls.map(|deed| deed.incident.actor).collect(), quiet);
         focus
+    }
+
+    /// Whether a deed speaks of what was expected: of an election, a datagram, event 1148.
+    pub fn is_on_topic(&self, deed: &Deed) -> bool {
+        self.objects.is_empty() && stems(&deed.incident.says).any(|stem| self.topics.contains(stem))
+    }
+
+    /// Whether the failure names this host.
+    pub fn names(&self, host: ActorId) -> bool {
+        self.hosts.contains(&host)
     }
 
     /// `None` for what has nothing to do with it.
@@ -86,11 +118,15 @@ impl Focus {
             true if is_named => Some(Nearness::Both),
             true => Some(Nearness::Object),
             false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
-                Some(Nearness::Object)
+                // A host has many names and files; most have nothing to do with it.
+                Some(if incident.about.is_empty() { Nearness::Object } else { Nearness::Host })
             }
             false if is_whole && is_named => Some(Nearness::Host),
             false => {
-                (is_whole && self.involved.contains(&incident.actor)).then_some(Nearness::Involved)
+                let survives =
+                    self.survivors.0.contains(&incident.actor) && incident.at > self.survivors.1;
+                (survives || is_whole && self.involved.contains(&incident.actor))
+                    .then_some(Nearness::Involved)
             }
         }
     }
@@ -123,4 +159,12 @@ fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
         letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
     });
     others.chain([deed.incident.actor])
+}
+
+/// The beginnings of long words and of long numbers; short ones are in every sentence.
+fn stems(text: &str) -> impl Iterator<Item = &str> {
+    text.split(' ').filter_map(|word| {
+        let number = word.get(..4).filter(|stem| stem.bytes().all(|c| c.is_ascii_digit()));
+        number.or(word.get(..7).filter(|stem| stem.bytes().all(|c| c.is_ascii_lowercase())))
+    })
 }

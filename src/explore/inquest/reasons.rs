@@ -3,6 +3,7 @@
 use super::chronicle::{Chronicle, Deed, Prompt};
 use super::focus::{Focus, Nearness};
 use crate::base::{SimDuration, SimTime};
+use crate::explore::fingerprint::role_of;
 use crate::measure::figures::some_of;
 use crate::measure::{IncidentKind, Letter, Reason};
 use crate::net::DropCause;
@@ -16,6 +17,9 @@ const REPEATS_WITHIN: usize = 8;
 /// What an expired deadline had waited for is looked for among so many deeds near the failure.
 const AWAITED_WITHIN: usize = 30;
 
+/// What a deed weighs more that speaks of what was expected.
+const ON_TOPIC: usize = 6;
+
 /// A reason with what it is chosen by.
 pub(super) struct Clue {
     pub reason: Reason,
@@ -23,6 +27,8 @@ pub(super) struct Clue {
     pub place: usize,
     /// Who did what, without the figures.
     pub shape: String,
+    /// The same, and of a host that the failure does not name only its role.
+    pub likeness: String,
     /// How much it says.
     pub weight: i32,
 }
@@ -39,20 +45,27 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
         let (at, who) = (deed.incident.at, chronicle.who(deed).to_string());
         let mut says = in_words(deed, chronicle);
         let shape = format!("{who} {}", without_figures(&says));
+        let role = if focus.names(deed.incident.actor) { &who } else { role_of(&who) };
+        let likeness = shape.replacen(&who, role, 1);
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = deed.letter.is_some() || deed.incident.kind == IncidentKind::Routine;
-        if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && clue.shape == shape) {
+        // A look-up that took seconds is no repetition of one that took none.
+        let is_again = |clue: &Clue| {
+            clue.shape == shape && (deed.letter.is_some() || clue.reason.says.starts_with(&says))
+        };
+        if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && is_again(clue)) {
             (*times, *since) = (*times + 1, at);
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
         says.extend(prompt_in_words(deed, earlier, chronicle));
-        let own = weight_of(deed) + weight_at(nearness);
+        let own =
+            weight_of(deed) + weight_at(nearness) + ON_TOPIC * usize::from(focus.is_on_topic(deed));
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
         let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
         // A moment that the failure names is not old, and what only says the failure again is no reason.
-        let is_named = at < focus.at && focus.what.contains(&at.to_string());
+        let is_named = SimTime::ZERO < at && at < focus.at && focus.what.contains(&at.to_string());
         let is_echo = at == focus.at
             && focus.what.strip_prefix(&who).is_some_and(|rest| rest.trim() == deed.incident.says)
             && deed.incident.kind == IncidentKind::Notable;
@@ -61,10 +74,16 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
             (_, true) => own as i32 + 2,
             _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
         };
-        clues.push((Clue { reason: Reason { at, who, says }, place, shape, weight }, 1, at));
+        clues.push((
+            Clue { reason: Reason { at, who, says }, place, shape, likeness, weight },
+            1,
+            at,
+        ));
     }
     let counted = |(mut clue, times, since): (Clue, u32, SimTime)| {
-        clue.reason.says.extend((times > 1).then(|| format!(" ({times} times since {since})")));
+        clue.reason
+            .says
+            .extend((times > 1).then(|| format!(" (the last of {times} since {since})")));
         clue
     };
     clues.into_iter().map(counted).collect()
@@ -85,6 +104,12 @@ fn has_mishap(deed: &Deed) -> bool {
         .is_some_and(|letter| !letter.lost.is_empty() || lateness(deed, letter).is_some())
 }
 
+/// Whether it is a message that was lost, and more than a heartbeat.
+pub(super) fn is_lost(deed: &Deed) -> bool {
+    deed.incident.kind != IncidentKind::Routine
+        && deed.letter.as_ref().is_some_and(|it| !it.lost.is_empty())
+}
+
 fn lateness(deed: &Deed, letter: &Letter) -> Option<SimDuration> {
     letter.taken.first().map(|taken| taken.1.since(deed.incident.at)).filter(|&took| took > LATE)
 }
@@ -95,7 +120,11 @@ fn weight_of(deed: &Deed) -> usize {
         (true, _) if has_mishap(deed) => 6,
         (true, _) => 1,
         // The fault's own line says that.
-        (false, IncidentKind::Life | IncidentKind::Notable) if deed.prompt == Prompt::Fault => 0,
+        (false, IncidentKind::Life | IncidentKind::Notable | IncidentKind::Change)
+            if deed.prompt == Prompt::Fault =>
+        {
+            0
+        }
         (false, IncidentKind::Decision) => 10,
         (false, IncidentKind::Notable) => 6,
         (false, IncidentKind::Change) => 6,
@@ -146,7 +175,7 @@ fn prompt_in_words<'a>(
     }
     if let Some(message) = chronicle.prompted_by(deed) {
         let from = chronicle.name(message.incident.actor);
-        return Some(format!("; on {} from {from}", message.letter.as_ref()?.label));
+        return Some(format!("; on `{}` from {from}", message.letter.as_ref()?.label));
     }
     let host = deed.incident.actor;
     let has_taken = |letter: &Letter| letter.taken.iter().any(|taken| taken.0 == host);
@@ -163,7 +192,7 @@ fn prompt_in_words<'a>(
         // It has waited for its disk, or for objections.
         let (time, from) =
             (deed.incident.at.since(awaited.incident.at), chronicle.name(awaited.incident.actor));
-        return has_taken(letter).then(|| format!("; {time} after {} from {from}", letter.label));
+        return has_taken(letter).then(|| format!("; {time} after `{}` from {from}", letter.label));
     }
     let way = match letter.to {
         Some(to) if to == host => format!(" from {}", chronicle.name(awaited.incident.actor)),
@@ -191,7 +220,8 @@ pub(super) fn moments(chronicle: &Chronicle, focus: &Focus) -> Vec<Reason> {
     let worth = chronicle.deeds.iter().filter(|deed| match deed.incident.kind {
         IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
         _ if deed.letter.is_some() => {
-            has_mishap(deed) && focus.nearness(deed) >= Some(Nearness::Object)
+            let least = if is_lost(deed) { Nearness::Host } else { Nearness::Object };
+            has_mishap(deed) && focus.nearness(deed) >= Some(least)
         }
         IncidentKind::Routine => focus.nearness(deed) == Some(Nearness::Both),
         _ => focus.nearness(deed).is_some(),

@@ -7,11 +7,11 @@
 use super::case::{Inquest, InquestError, without};
 use super::chronicle::{Chronicle, Deed, Suspect};
 use super::focus::Focus;
-use super::reasons::{Clue, clues, without_figures};
+use super::reasons::{Clue, clues, is_lost, without_figures};
 use crate::base::{SimDuration, SimTime};
 use crate::explore::run::RunOptions;
 use crate::measure::figures::duration;
-use crate::measure::{Breach, Expected, Explanation, IncidentKind, Reason};
+use crate::measure::{Breach, Expected, Explanation, IncidentKind, Reason, Verdict};
 use crate::scenario::{Choose, How};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -58,6 +58,9 @@ impl Inquest<'_> {
             .iter()
             .filter(|it| it.weight > ASIDE)
             .max_by_key(|it| (it.weight, is_fault(it), it.place));
+        if let Some(lost) = root.and_then(|root| self.stopped_by(root, &mut clues, &chronicle)) {
+            lost.weight = NEEDED;
+        }
         let waiting = self.waiting(at);
         let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
         let told = |mut chosen: Vec<&Clue>| {
@@ -77,6 +80,23 @@ impl Inquest<'_> {
             .flatten()
             .collect();
         Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks, excerpts })
+    }
+
+    /// The last message that was lost while a needed fault of the network lasted: such a fault does nothing
+    /// else. A rule has to hold whatever is lost, so that is no reason for its breach.
+    fn stopped_by<'c>(
+        &self,
+        root: &Clue,
+        clues: &'c mut [Clue],
+        chronicle: &Chronicle,
+    ) -> Option<&'c mut Clue> {
+        let Suspect::Fault(occurrence) = chronicle.deeds[root.place].suspect? else { return None };
+        let span = &self.result.faults[occurrence];
+        let explains = root.weight >= NEEDED && span.hit.is_empty() && self.breach.rule.is_none();
+        let mut during = clues
+            .iter_mut()
+            .filter(|it| (span.from..=span.until).contains(&it.reason.at.as_secs_f64()));
+        during.find(|clue| explains && is_lost(&chronicle.deeds[clue.place]))
     }
 
     /// When it broke, all that happened until then, and what of that it is about.
@@ -124,7 +144,7 @@ impl Inquest<'_> {
         let wanted = &self.expectation().filter(|_| is_goal)?.condition.says;
         let mut says = format!("is waiting for this: {wanted}");
         says.extend(
-            (self.breach.what != self.failure.detail)
+            (!self.failure.detail.contains(&self.breach.what))
                 .then(|| format!("; but {}", self.breach.what)),
         );
         Some(Reason { at, who: "the goal".into(), says })
@@ -162,13 +182,21 @@ impl Inquest<'_> {
                 (deed.incident.kind == IncidentKind::Fault, focus.is_hit_by(deed, chronicle));
             let may_be =
                 if is_fault { focus.is_touched_by(deed, chronicle) && !in_peace } else { hits };
-            let guess = if may_be { TOUCHING } else { ASIDE };
-            let needed = NEEDED + i32::from(is_fault && hits);
+            let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
+            let is_open = same.is_some_and(|it| it.verdict == Verdict::NotJudged);
+            let is_in_vain =
+                matches!(suspect, Suspect::Fault(n) if self.result.faults[n].is_in_vain);
+            let guess = if may_be && !is_in_vain { TOUCHING } else { ASIDE };
+            let needed = NEEDED + 2 * i32::from(is_fault && hits);
             let (weight, outcome) = match trial.as_ref().map(|trial| self.breach_of(trial)) {
                 None => (guess, String::new()),
-                Some(None) => {
-                    (needed + i32::from(is_fault), "; without it this does not fail".into())
+                Some(None) if is_open => {
+                    (guess - 1, "; without it there is nothing to judge".into())
                 }
+                Some(None) => (
+                    needed + if is_fault { 3 } else { 1 },
+                    "; without it this does not fail".into(),
+                ),
                 Some(Some(other)) if !is_soon(other) => {
                     (needed, format!("; without it this fails only at {}", other.at))
                 }
@@ -179,12 +207,20 @@ impl Inquest<'_> {
             };
             let says = self.suspect_in_words(deed, suspect) + &outcome;
             let reason = Reason { at: deed.incident.at, who: chronicle.who(deed).into(), says };
-            clues.push(Clue { reason, place, shape: String::new(), weight });
+            clues.push(Clue {
+                reason,
+                place,
+                shape: String::new(),
+                likeness: String::new(),
+                weight,
+            });
         }
-        if !has_faults {
+        if self.breach.at == SimTime::ZERO {
+            remarks.push("it is so from the start, before any host has done anything".into());
+        } else if !has_faults {
             remarks.push("no fault had begun when it broke".into());
         } else if in_peace {
-            remarks.push("no fault is to blame: it fails without all of them, too".into());
+            remarks.push("it fails in the same way without any fault".into());
         }
         if all.len() > trials {
             remarks.push(format!(
@@ -222,7 +258,7 @@ impl Inquest<'_> {
 fn weightiest<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
     let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
     let is_new = move |clue: &&'a Clue| {
-        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.shape)
+        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.likeness)
     };
     clues.iter().filter(is_new).take(count)
 }

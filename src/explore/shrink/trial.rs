@@ -12,6 +12,7 @@ use crate::explore::fingerprint::Fingerprint;
 use crate::explore::run::{RunOptions, run};
 use crate::measure::{ExpectationResult, Note, RunResult, Verdict};
 use crate::scenario::{DrawnStory, Plan, Undo};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -155,11 +156,14 @@ impl Trial<'_> {
         }
     }
 
-    /// Refuses a specimen that fails in a control too. An expectation that has none must at least fail in the
-    /// same words as `before`.
+    /// Refuses a specimen that fails in a control too. An expectation can fail in several ways, so most
+    /// words of the finding must be those of `before`; without a control, all.
     pub fn check_controls(&self, it: &Specimen, before: &Specimen) -> Result<(), Rejection> {
-        let is_unguarded = self.controls.is_empty() && it.demand != Demand::Rule;
-        if is_unguarded && wording(&it.found) != wording(&before.found) {
+        let (now, then) = (wording(&it.found), wording(&before.found));
+        let shared = now.intersection(&then).count();
+        let is_alike =
+            now == then || !self.controls.is_empty() && 2 * shared >= now.len().min(then.len());
+        if it.demand != Demand::Rule && !is_alike {
             return Err(Rejection::Another(it.found.clone()));
         }
         self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
@@ -202,7 +206,7 @@ impl Trial<'_> {
 }
 
 /// A finding without its figures and units.
-fn wording(found: &str) -> Vec<&str> {
+fn wording(found: &str) -> BTreeSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 

@@ -6,12 +6,12 @@ mod messages;
 mod network;
 
 use super::Chart;
-use super::command::{about_run, again};
+use super::command::{about_failure, again};
 use super::format::{called_in, clock, date, duration, escape, grouped, so_many, title_of, value};
 use super::html::{Html, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::{self, fault_figures};
-use crate::measure::{Explanation, Measure, Reason, RunResult};
+use crate::measure::{Explanation, FaultSpan, LaneTone, Measure, Reason, RunResult, TimeLane};
 use crate::scenario::Plan;
 
 /// More rows of the timeline than this are in `timeline.txt`.
@@ -50,13 +50,15 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     page.markup(&format!(
         "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
          read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&again(result))));
-    if result.why.is_some() {
+    if let Some(why) = &result.why {
         page.paragraph(
             "",
             "All causes, the nearest run that passes, the point of no return, a smaller scenario:",
         );
         page.lines(
-            &["why", "diff", "when", "shrink"].map(|verb| about_run(verb, result)).join("\n"),
+            &["why", "diff", "when", "shrink"]
+                .map(|verb| about_failure(verb, result, &why.failure))
+                .join("\n"),
         );
     }
     if let Some(plan) = plan {
@@ -139,12 +141,16 @@ fn faults(page: &mut Html, result: &RunResult) {
         return;
     }
     page.heading("Faults and what they cost");
+    if result.faults.len() > 1 {
+        page.paragraph("soft", "Each has what went wrong while it lasted, and the look-ups that failed in the hour after it, \
+             whichever fault was to blame: so two faults can show the same damage.");
+    }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
-        let figures = fault_figures(result, i).join(" · ");
+        let figures = [outages(result, fault), fault_figures(result, i)].concat().join(" · ");
         [
             time_cell(
                 fault.from,
-                &format!(" data-until=\"{}\"", fault.until),
+                &format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit)),
                 &fault_time(fault, result),
             ),
             td("", fault.title()),
@@ -153,6 +159,23 @@ fn faults(page: &mut Html, result: &RunResult) {
     });
     page.long_list(rows);
     page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
+}
+
+/// For how long things that move between hosts were out of service from the beginning of a fault, or during
+/// it.
+fn outages(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+    let outage = |lane: &TimeLane| {
+        let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
+        let at = |n: usize| lane.spans[n].0.as_secs_f64();
+        let mut changes = 1..lane.spans.len();
+        let down = changes.find(|&n| {
+            serves(n - 1) && !serves(n) && (fault.from..=fault.until).contains(&at(n))
+        })?;
+        let length =
+            changes.find(|&n| serves(n)).map(|up| format!("for {}", duration(at(up) - at(down))));
+        Some(format!("{} out of service {}", lane.name, length.as_deref().unwrap_or("to the end")))
+    };
+    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(outage).collect()
 }
 
 fn measures(page: &mut Html, result: &RunResult) {

@@ -59,6 +59,10 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         markup += &format!("<span class=\"soft\">{facts}</span><div>{hosts}</div>{ways}</div>");
     }
     page.heading("Network");
+    page.paragraph(
+        "soft",
+        "Servers and nodes are green, other hosts blue. Choose one for its messages.",
+    );
     page.markup(&format!(
         "<div class=\"network\" style=\"--rails:{}\">{markup}</div>",
         columns.len().max(1)

@@ -169,6 +169,7 @@ function choose(place, part) {
   diagram.scrollTop = (part === undefined ? nearest : top - Math.floor((room * part) / height) * height) / gear();
   byId("chosen").textContent = row ? `${clock(row.at)} ${sentence(row)}. ${fate(row)}` : "Nothing of the kind.";
   byId("count").textContent = row ? `${view.chosen + 1} of ${view.rows.length}` : "";
+  lanes.style.setProperty("--chosen", `${((row?.at ?? 0) * 100) / data.end}%`);
   byId("follow").disabled = !(row?.host >= 0);
   draw();
 }
@@ -238,11 +239,13 @@ function zoomLanes(factor, at) {
 
 // ---- Links
 
-/** Each fault leads to the first request that was lost while it lasted: a look-up, if there is one. */
+/** Each fault leads to the first request of its victims that was lost meanwhile: a look-up, if there is one. */
 function linkLostRequests() {
   const lost = rows.filter((row) => row.lost.length && row.kind !== "routine");
   for (const link of document.querySelectorAll("[data-until]")) {
-    const during = lost.filter((row) => row.at >= +link.dataset.at && row.at <= +link.dataset.until);
+    const victims = link.dataset.hit.split(/[ ,]+/);
+    const isTheirs = (row) => !link.dataset.hit || parties(row).some((host) => victims.includes(nameOf(host)));
+    const during = lost.filter((row) => row.at >= +link.dataset.at && row.at <= +link.dataset.until && isTheirs(row));
     const first = during.find((row) => row.label === "query") ?? during[0];
     if (!first) continue;
     const follow = Object.assign(element("a", "follow", "", `follow a lost message (${first.label})`), { href: "#messages" });

@@ -24,8 +24,8 @@ const BANDS_MAX: usize = 4;
 pub fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let beside = losses::chart(sweep, subtitle(sweep));
     let mut all: Vec<Chart> = beside.into_iter().collect();
-    all.extend(strips(sweep, chosen));
     all.extend(difference_charts(sweep));
+    all.extend(strips(sweep, chosen));
     all.extend(over_time(sweep));
     told_apart(all)
 }

@@ -21,6 +21,7 @@ const PAIRS_MAX: usize = 3;
 /// What matters, those first of which the settings' medians lie furthest apart; one figure of each measure.
 fn most_swayed(sweep: &Sweep) -> Vec<Subject> {
     let mut all = telling(sweep);
+    all.retain(|subject| subject.is_swayed(sweep));
     all.dedup_by(|a, b| a.key == b.key);
     all.sort_by_cached_key(|subject| {
         let medians =
@@ -100,7 +101,9 @@ pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let all = subjects
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
-    all.take(OUTLIERS_MAX).collect()
+    // A run that is far out by one measure mostly is by others.
+    let mut runs = std::collections::BTreeSet::new();
+    all.filter(|it| runs.insert((it.combination, it.seed))).take(OUTLIERS_MAX).collect()
 }
 
 /// For each two things that vary: the share of runs that fail, and the medians of what matters most.

@@ -223,6 +223,7 @@ impl KeptFault {
             from: SimTime(self.from_ns).as_secs_f64(),
             until: SimTime(self.until_ns).as_secs_f64(),
             hit: self.hit,
+            is_in_vain: false,
             packets: None,
         }
     }

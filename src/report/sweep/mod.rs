@@ -27,8 +27,9 @@ pub(super) use tables::{measure_cells, measure_columns, run_files, singles, verd
 pub use text::sweep_text;
 
 use super::Chart;
-use super::command::{command, run_command};
+use super::command::{command, failure_option, run_command};
 use super::format::{grouped, so_many};
+use crate::measure::failures::FailureGroup;
 use crate::measure::sweep::Sweep;
 
 /// The files of a sweep as names relative to its folder, and their bytes. `chosen` are the measures that
@@ -65,8 +66,12 @@ fn again(sweep: &Sweep, combination: usize, seed: u64) -> String {
     run_command(&combination.scenario, seed, &combination.overrides, None)
 }
 
-/// The command that says why it failed.
-fn why(sweep: &Sweep, combination: usize, seed: u64) -> String {
-    let combination = &sweep.combinations[combination];
+/// The command that says why the first run of a group failed that way.
+fn why(sweep: &Sweep, group: &FailureGroup) -> String {
+    let (c, seed) = (group.combination as usize, group.first_seed);
+    let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);
+    let which = has_several.then(|| failure_option(&group.expectation));
+    let combination = &sweep.combinations[c];
     command("why", &combination.scenario, ["--seed", &seed.to_string()], &combination.overrides)
+        + &which.unwrap_or_default()
 }

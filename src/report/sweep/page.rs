@@ -112,6 +112,10 @@ fn settings(page: &mut Html, sweep: &Sweep) {
         [setting(sweep, c), runs, verdicts(tally(sweep, c)), td("soft", what_is_set(combination))]
     });
     page.table(&["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"], rows);
+    if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.open).next() {
+        let name = &sweep.expectations[*id as usize];
+        page.paragraph("not-judged", &format!("The first that was not judged: {name}: {why}"));
+    }
 }
 
 /// What is set, with what an alternative's name stands for.
@@ -140,7 +144,7 @@ fn failures(page: &mut Html, sweep: &Sweep) {
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
         let figures = figures.map(|figure| td("n", figure)).concat();
         let what = td("fail", &g.expectation) + &td("", &g.detail);
-        let [again, why] = [again, why].map(|command| escape(&command(sweep, c, seed)));
+        let [again, why] = [again(sweep, c, seed), why(sweep, g)].map(|command| escape(&command));
         [
             setting(sweep, c),
             what,
@@ -169,15 +173,22 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
     let mut columns = vec!["measure", "setting", "#runs", "#median", "#10 %", "#90 %", "#worst"];
     if compared {
-        columns.extend(["#against the first", "#median difference"]);
+        columns.extend(["against the first", "#median difference"]);
     } else {
         columns.remove(1);
     }
     let (constant, differing): (Vec<Subject>, Vec<Subject>) =
         subjects(sweep).into_iter().partition(|s| s.is_constant(sweep));
-    if !differing.is_empty() {
-        let rows = |s| (0..sweep.combinations.len()).map(move |c| subject_row(sweep, s, c));
-        page.table(&columns, differing.iter().flat_map(rows));
+    let is_swayed = |s: &&Subject| !compared || s.is_swayed(sweep);
+    let (swayed, unswayed): (Vec<&Subject>, Vec<&Subject>) = differing.iter().partition(is_swayed);
+    let rows = |s| (0..sweep.combinations.len()).map(move |c| subject_row(sweep, s, c));
+    if !swayed.is_empty() {
+        page.table(&columns, swayed.into_iter().flat_map(rows));
+    }
+    if !unswayed.is_empty() {
+        page.markup("<details><summary>What depends on the seed alone</summary>");
+        page.table(&columns, unswayed.into_iter().flat_map(rows));
+        page.markup("</details>");
     }
     let figure = |s: &Subject| {
         let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(sweep, c))?;
@@ -216,7 +227,7 @@ fn subject_row(sweep: &Sweep, subject: &Subject, c: usize) -> Vec<String> {
             },
         };
         let median = (less + more > 0).then(|| signed(quantile(&by, 500), &subject.unit));
-        row.extend([td("n", text), td("n", median.unwrap_or_default())]);
+        row.extend([td("", text), td("n", median.unwrap_or_default())]);
     }
     row
 }

@@ -116,6 +116,11 @@ fn better(name: &str) -> Better {
 }
 
 impl Subject {
+    /// Whether on some seed a setting has another figure than the first.
+    pub fn is_swayed(&self, sweep: &Sweep) -> bool {
+        (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
+    }
+
     /// The figure of a run.
     pub fn value(&self, figures: &Figures) -> f64 {
         match (self.of, self.better) {

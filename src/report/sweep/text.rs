@@ -142,10 +142,7 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
         out.push_str(&format!("        {command}\n"));
     }
     if let Some(first) = groups.iter().find(|group| group.expectation != PROGRAM) {
-        out.push_str(&format!(
-            "  why?  {}\n",
-            why(sweep, first.combination as usize, first.first_seed)
-        ));
+        out.push_str(&format!("  why?  {}\n", why(sweep, first)));
     }
     if groups.len() > FAILURES_MAX {
         let more = so_many((groups.len() - FAILURES_MAX) as u64, "more kind");

@@ -7,7 +7,7 @@ use crate::scenario::{Narrator, Plan, Saying, machine_at};
 use crate::sim::{Happening, HostId, World};
 use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
 use crate::wire::NetbiosName;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -125,7 +125,14 @@ impl Remembered {
                 )
             }
             (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
-                (Routine, format!("renews {name}"))
+                let addresses = |record: &NameRecord| BTreeSet::from_iter(record.addresses());
+                match addresses(&old) == addresses(new) {
+                    true => (Routine, format!("renews {name}")),
+                    false => (
+                        Decision,
+                        format!("changes {name} to {holder}, and keeps version {version}{of}"),
+                    ),
+                }
             }
             _ => (Change, enters),
         })

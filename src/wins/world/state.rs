@@ -7,10 +7,18 @@ use crate::scenario::Glance;
 use crate::scenario::parameters::word_of;
 use crate::sim::What;
 
+const SERVERS: StateHead = ("WINS servers", &["service", "records"]);
 const RECORDS: StateHead =
     ("WINS records", &["name", "kind", "state", "owner", "version", "expires", "addresses"]);
 
 pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+    if glance.plan.wins_servers().any(|server| server == glance.me) {
+        let records = glance.host().wins().map(|wins| wins.core().names.iter().count().to_string());
+        out.row(
+            SERVERS,
+            &[&if records.is_some() { "runs" } else { "stopped" }, &records.unwrap_or_default()],
+        );
+    }
     let mut records =
         Vec::from_iter(glance.host().wins().iter().flat_map(|wins| wins.core().names.iter()));
     records.sort_by_key(|record| (record.name, &record.scope));

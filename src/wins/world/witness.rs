@@ -103,7 +103,7 @@ impl Witness for WinsWitness {
         Some(match happening.what.news()? {
             WinsNews::Up => format!("WINS starts on {host}"),
             WinsNews::Down => format!("WINS ends on {host}"),
-            WinsNews::Record(name, _) => format!("the record of {name} on {host} is another"),
+            WinsNews::Record(name, _) => format!("the record of {name} on {host} has changed"),
             WinsNews::Observed(_) => format!("WINS on {host} has other records"),
             WinsNews::Committed => return None,
         })

@@ -46,6 +46,7 @@ pub fn failover() -> RunResult {
             from: NINE,
             until: HALF_PAST,
             hit: "wins-a".into(),
+            is_in_vain: false,
             packets: Some(PacketsHit { how: "stopped", count: 1234 }),
         }],
         notable: notable(),

@@ -307,8 +307,8 @@ impl Keys {
     fn not_shown(&mut self, id: Id) -> String {
         match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
             0 => String::new(),
-            1 => "; it was saved once more meanwhile".to_string(),
-            times => format!("; it was saved {times} more times meanwhile"),
+            1 => "; one earlier save is not shown".to_string(),
+            times => format!("; {times} earlier saves are not shown"),
         }
     }
 

@@ -73,8 +73,7 @@ impl Narrator for ClusterNarrator {
                 Some((Change, says, about(resource, node, now)))
             }
             ClusterNews::ResourceError { resource, error } => {
-                let error =
-                    (error != 0).then(|| format!(" with error {error}")).unwrap_or_default();
+                let error = if error == 0 { String::new() } else { format!(" with error {error}") };
                 let says = format!("finds that {} has failed{error}", now.resource(node, resource));
                 Some((Decision, says, about(resource, node, now)))
             }
@@ -113,9 +112,9 @@ impl NodeMemory {
         let (kind, says) = match event {
             KeyEvent::Changed if !changes.is_empty() => {
                 let meanwhile = if self.writing.contains(&of) {
-                    ", while its last save is being written"
+                    ", while its last save is being written".into()
                 } else {
-                    ""
+                    format!("; saves wait {}", now.plan.config.profile.checkpoint_save_delay)
                 };
                 (Change, format!("has an unsaved change in {key}: {values}{meanwhile}"))
             }
