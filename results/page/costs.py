@@ -36,6 +36,15 @@ def seconds(act):
     return time.perf_counter() - began
 
 
+def side_by_side(command):
+    """Processor seconds that --out adds, when both runs share one core and so have the same luck."""
+    core = {min(os.sched_getaffinity(0))}
+    options = {"stdout": subprocess.DEVNULL, "preexec_fn": lambda: os.sched_setaffinity(0, core)}
+    both = [subprocess.Popen(command + more, **options) for more in ([], ["--out", OUT])]
+    plain, written = (sum(os.wait4(process.pid, 0)[2][:2]) for process in both)
+    return written - plain
+
+
 def open_page(browser):
     page = browser.new_page()
     page.goto((OUT / "report.html").as_uri())
@@ -53,13 +62,17 @@ Written by `results/page/costs.py` on {os.cpu_count()} cores of {model}, with a 
 {browser.version}. Seconds, each the median of {ROUNDS} taken in turns. *Allowed*: 10 % and half a second more than
 without `--out`. *Open*: from a new tab until the message diagram is drawn.
 
-| run | events | without | with --out | allowed | page, MB | open |
-|---|---|---|---|---|---|---|""")
+On a shared machine the same run can take twice as long as a moment before, and a row then goes beyond what is allowed.
+*Added* is steadier: the processor time that `--out` adds when both runs share one core at the same time.
+
+| run | events | without | with --out | allowed | added | page, MB | open |
+|---|---|---|---|---|---|---|---|""")
     for run in RUNS:
         command = [WINSTORM, "run", *f"scenarios/{run}".split()]
         timed = lambda more: seconds(lambda: subprocess.run(command + more, capture_output=True))
         plain, written = map(statistics.median, zip(*[(timed([]), timed(["--out", OUT])) for _ in range(ROUNDS)]))
         opened = statistics.median(seconds(lambda: open_page(browser)) for _ in range(ROUNDS))
+        added = statistics.median(side_by_side(command) for _ in range(ROUNDS))
         events = json.loads((OUT / "summary.json").read_text())["events"]
-        figures = [plain, written, plain * 1.1 + 0.5, (OUT / "report.html").stat().st_size / 1e6, opened]
+        figures = [plain, written, plain * 1.1 + 0.5, added, (OUT / "report.html").stat().st_size / 1e6, opened]
         print(f"| `{run}` | {events:,} |", " | ".join(f"{figure:.2f}" for figure in figures), "|", flush=True)
