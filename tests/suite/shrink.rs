@@ -256,7 +256,8 @@ fn another_failure_does_not_count() {
 #[test]
 fn another_finding_of_the_same_expectation_does_not_count() {
     let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
-    let shop = Workshop::with(&format!("{service}\n[[fault]]\nat = '80s'\npower_cut = 'node-1'"));
+    let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";
+    let shop = Workshop::with(&format!("{service}\n[[fault]]\n{fault}"));
     shop.says(0, "--budget 1h --out small.toml --failure nothing");
     let result = run("", &shop.plan("small.toml"), RunOptions::default()).expect("it runs");
     let found = &result.first_failure().expect("it fails").detail;
