@@ -9,13 +9,14 @@ use std::path::{Path, PathBuf};
 
 /// Modules in the order of dependence: each may use only those before it, and itself. `world` are the folders
 /// of that name in protocols: what a protocol says to those who do not know it.
-const ORDER: [&str; 21] = [
+const ORDER: [&str; 25] = [
     "base",
     "wire",
     "registry",
     "nbt",
     "wins",
     "dhcp",
+    "dns",
     "browser",
     "cluster",
     "nameserver",
@@ -29,6 +30,9 @@ const ORDER: [&str; 21] = [
     "protocols",
     "explore",
     "report",
+    "traffic",
+    "audit",
+    "import",
     "serve",
     "cli",
 ];
