@@ -15,6 +15,7 @@
 //! | `world` in each protocol | what it says to all of the above |
 //! | [`protocols`] | the list of them |
 //! | [`explore`], [`report`] | runs and sweeps, judged; what people read of them |
+//! | [`traffic`], [`audit`] | what captures of a living network show; who depends on WINS there |
 //! | [`serve`], [`cli`] | real sockets; the command line |
 //!
 //! A module uses only those before it in this table. `docs/design.md` tells how a packet, a fault and a
@@ -23,6 +24,7 @@
 #![forbid(unsafe_op_in_unsafe_fn)]
 #![warn(missing_docs)]
 
+pub mod audit;
 pub mod base;
 pub mod browser;
 pub mod cli;
@@ -41,5 +43,6 @@ pub mod scenario;
 pub mod serve;
 pub mod sim;
 mod story;
+pub mod traffic;
 pub mod wins;
 pub mod wire;

@@ -17,6 +17,7 @@ macro_rules! mistake {
 }
 
 mod asking;
+mod audit;
 mod browse;
 mod capture;
 mod chart;
@@ -42,6 +43,7 @@ mod signals;
 mod status;
 mod sweep;
 mod trace;
+mod traffic;
 mod when;
 mod why;
 
@@ -90,6 +92,8 @@ enum Command {
     Explain(explain::ExplainArguments),
     /// List what runs measure: meaning, unit, and which direction is better.
     Measures(measures::MeasuresArguments),
+    /// Read captures of a network and say who still depends on WINS, and for what.
+    Audit(audit::AuditArguments),
     /// Ask a WINS server who holds a name.
     Query(query::QueryArguments),
     /// Register a name with a WINS server, or refresh it.
@@ -137,6 +141,7 @@ pub fn main() -> ExitCode {
         Command::Check(arguments) => check::main(&arguments),
         Command::Explain(arguments) => explain::main(&arguments),
         Command::Measures(arguments) => measures::main(&arguments),
+        Command::Audit(arguments) => audit::main(&arguments),
         Command::Query(arguments) => query::main(&arguments),
         Command::Register(arguments) => register::main(&arguments),
         Command::Release(arguments) => release::main(&arguments),

@@ -39,7 +39,7 @@ pub use perfetto::PerfettoWriter;
 pub use state::{state_json, state_text};
 pub use summary::{Extras, Style, hanging, text};
 pub use sweep::{
-    ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, sweep_files,
-    sweep_json, sweep_text, take_rows,
+    ReadError, RowWriter, compare_sweeps, csv_row, is_measured, printed_name, read_sweep,
+    sweep_files, sweep_json, sweep_text, take_rows,
 };
 pub use timeline::timeline;

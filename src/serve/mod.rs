@@ -48,6 +48,7 @@ mod sockets;
 mod store_file;
 mod streams;
 pub mod survey;
+mod tap;
 
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
@@ -56,7 +57,7 @@ pub use live::serve;
 pub use log::{LogFormat, start as start_log};
 pub use options::{LiveOptions, ServeError};
 pub use record::{Recording, RecordingError, recording_begins};
-pub use replay::{ReplayDifference, ReplayVerdict, Replayed, replay};
+pub use replay::{ReplayDifference, ReplayVerdict, Replayed, replay, replay_tapped};
 pub use restore::restore;
 pub use settings::{CountOrNever, Settings};
 pub use store_file::{StoreFile, backup_part, folder_of, journal_path};

@@ -7,9 +7,11 @@
 use super::input::{HostInput, feed, served_host};
 use super::record::{End, Recording, RecordingEntry, RecordingError, config_digest, kind};
 use super::store_file::digest_of;
+use super::tap::ReplayTap;
 use crate::base::{Outbox, SimTime};
 use crate::nameserver::{Effects, Scratch, Turned};
 use crate::nbt::NbtOutput;
+use crate::traffic::Captured;
 use crate::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
 use redb::StorageBackend;
 use std::fmt;
@@ -75,7 +77,18 @@ impl fmt::Display for ReplayDifference {
 ///
 /// # Errors
 /// See [`RecordingError`]; a difference is no error.
-pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
+pub fn replay(recording: Recording) -> Result<Replayed, RecordingError> {
+    replay_tapped(recording, &mut |_| {})
+}
+
+/// The same, and every packet to and from the server goes to `each`.
+///
+/// # Errors
+/// As [`replay`].
+pub fn replay_tapped(
+    mut recording: Recording,
+    each: &mut dyn FnMut(&Captured<'_>),
+) -> Result<Replayed, RecordingError> {
     let settings = recording.header.settings.clone();
     settings.code_page.make_current();
     let config = settings.config().map_err(|all| RecordingError::Settings(all.join("; ")))?;
@@ -87,13 +100,15 @@ pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
     let mut host = served_host(&settings, config, loaded)
         .map_err(|error| RecordingError::Settings(error.to_string()))?;
     host.keep_digest();
-    let mut outside = ReplayEffects { store, sent: 0, scratch: Scratch::default() };
+    let tap = ReplayTap::new(settings.listen, each);
+    let mut outside = ReplayEffects { store, tap, sent: 0, scratch: Scratch::default() };
     let end = loop {
         match recording.next_entry()? {
             RecordingEntry::End(end) => break Ok(end),
             RecordingEntry::CutOff => break Err(ReplayVerdict::CutOff),
             RecordingEntry::Input { number, now, input, digest } => {
                 outside.disk(input)?;
+                outside.tap.input(input, now.wall);
                 feed(&mut host, input, now, &mut outside);
                 if host.digest() as u32 != digest {
                     let (time, what) = (now.time, kind(&input).1.into());
@@ -126,14 +141,14 @@ pub fn replay(mut recording: Recording) -> Result<Replayed, RecordingError> {
 }
 
 /// The world of a replayed host: answers are counted, changes gather until the recorded commit.
-#[derive(Debug)]
-struct ReplayEffects {
+struct ReplayEffects<'a> {
+    tap: ReplayTap<'a>,
     store: WinsStore,
     sent: u64,
     scratch: Scratch,
 }
 
-impl ReplayEffects {
+impl ReplayEffects<'_> {
     /// What the database's thread did before the host heard of it by this input.
     fn disk(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
@@ -149,19 +164,28 @@ impl ReplayEffects {
     }
 }
 
-impl Effects for ReplayEffects {
+impl Effects for ReplayEffects<'_> {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }
-    fn netbt(&mut self, output: &NbtOutput, _: &Outbox<NbtOutput>) {
-        self.sent += u64::from(matches!(output, NbtOutput::Send { .. }));
+    fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
+        if let NbtOutput::Send { to, bytes } = *output {
+            self.send(to, out.bytes(bytes));
+        }
     }
-    fn send(&mut self, _: SocketAddrV4, _: &[u8]) {
+    fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
+        self.tap.packet(to, true, None, bytes);
         self.sent += 1;
     }
-    fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
-    fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
-    fn stream_close(&mut self, _: StreamId) {}
+    fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
+        self.tap.open(stream, *to.ip());
+    }
+    fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
+        self.tap.segment(stream, true, bytes);
+    }
+    fn stream_close(&mut self, stream: StreamId) {
+        self.tap.close(stream);
+    }
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
         self.store.apply(op, out);
     }

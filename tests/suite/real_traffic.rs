@@ -4,18 +4,17 @@
 //! The captures are other people's and not in this repository. `WINSTORM_CAPTURES=FOLDER` names a folder of
 //! `.pcap` and `.pcapng` files; without it the tests that need them say so and pass.
 
-mod capture;
 mod habits;
 mod meaning;
 mod ours;
 
 use crate::captures_of_scenarios::tshark_is_there;
-use capture::{Captured, Flow};
 use meaning::{Meaning, Read};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use winstorm::traffic::{Captured, TcpFlow, read_capture};
 use winstorm::wire::replication::FrameReader;
 use winstorm::wire::{datagram, name_service, replication};
 
@@ -42,14 +41,19 @@ fn captures() -> Vec<PathBuf> {
     files
 }
 
-fn packets_of(path: &Path) -> Vec<Captured> {
-    capture::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+fn packets_of(path: &Path) -> Vec<Captured<'static>> {
+    let (mut file, mut all) = (std::fs::File::open(path).expect("a file"), Vec::new());
+    let end = read_capture(&mut file, &mut |packet| {
+        all.push(Captured { payload: packet.payload.to_vec().into(), ..packet })
+    });
+    assert!(end.as_ref().is_ok_and(|end| !end.is_broken), "{}: {end:?}", path.display());
+    all
 }
 
 /// Reads a capture with our decoders and holds that against tshark. Gives what is wrong.
 fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
     let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
-    let mut streams: BTreeMap<_, (Flow, FrameReader)> = BTreeMap::new();
+    let mut streams: BTreeMap<_, (TcpFlow, FrameReader)> = BTreeMap::new();
     for packet in packets_of(path) {
         let ports: &[u16] = match packet.tcp {
             Some(_) => &[replication::PORT],
@@ -78,7 +82,7 @@ fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
         }
         meanings.insert(packet.number, meaning);
     }
-    streams.retain(|_, (flow, frames)| flow.has_gap() || frames.pending_len() > 0);
+    streams.retain(|_, (flow, frames)| flow.waiting() > 0 || frames.pending_len() > 0);
     wrong.extend(streams.keys().map(|(from, to)| format!("{from} to {to}: bytes are left over")));
     wrong.extend(differences(path, meanings));
     wrong.iter().map(|what| format!("{}: {what}", path.display())).collect()
@@ -92,7 +96,7 @@ fn read_messages(frames: &mut FrameReader, meaning: &mut Meaning) -> Read {
 }
 
 /// Where tshark finds other packets than we do, or other values in them.
-fn differences(path: &Path, mut ours: BTreeMap<usize, Meaning>) -> Vec<String> {
+fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
     if !tshark_is_there() {
         say_skipped("tshark is not installed, no second opinion was heard");
         return Vec::new();

@@ -115,6 +115,7 @@ const BANNED: [Ban; 12] = [
             ("serve/restore.rs", "a backup in the place of a database"),
             ("cli/chart.rs", "reads the folders of sweeps"),
             ("cli/files.rs", "where the paths of a command lead"),
+            ("cli/traffic.rs", "reads captures"),
             ("cli/pull.rs", "makes the store it writes"),
             ("serve/opening.rs", "reads static mappings"),
             ("serve/sockets.rs", "reads the system's list of sockets"),
@@ -522,9 +523,11 @@ fn banned_words_stay_where_they_are_allowed() {
 
 #[test]
 fn dhcp_is_its_folder_and_one_line() {
+    // Who reads living networks meets DHCP there.
+    let knowing = ["dhcp", "traffic", "import"];
     let others = files(&["src"], &[".rs"])
         .into_iter()
-        .filter(|path| !shown(path, "src").starts_with("dhcp"));
+        .filter(|path| !knowing.iter().any(|folder| shown(path, "src").starts_with(folder)));
     let lines = others.flat_map(|path| without_tests(&path));
     let naming: Vec<String> = lines.filter(|line| line.contains("crate::dhcp")).collect();
     assert_eq!(naming, ["    &crate::dhcp::world::DHCP,"]);

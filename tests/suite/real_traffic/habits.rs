@@ -2,9 +2,9 @@
 //!
 //! A sender is known by the versions in its own announcements; one that makes none is not counted.
 
-use super::capture::Captured;
 use std::collections::BTreeMap;
-use std::time::Duration;
+use winstorm::base::WallTime;
+use winstorm::traffic::{Captured, Duplicates};
 use winstorm::wire::browse::{
     BROWSER_VERSION_95, BrowseFrame, ServerAnnouncement, ServerType, peek_frame,
 };
@@ -18,10 +18,8 @@ pub const RELEASE: &str = "broadcasts of a release";
 pub const PERIODS: &str = "periods of host announcements, s";
 pub const ELECTION: &str = "frames of an election";
 
-/// Linux records a packet twice within this time where it passes two interfaces.
-const TWICE_WITHIN: Duration = Duration::from_millis(5);
 /// Gaps are rounded to this.
-const GRAIN_MS: u128 = 250;
+const GRAIN_MS: u64 = 250;
 
 /// By system and habit: how often each way of it was seen.
 pub type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
@@ -32,13 +30,9 @@ type Seen = Vec<(&'static str, String)>;
 /// Adds what a capture shows.
 pub fn count(packets: &[Captured], habits: &mut Habits) {
     let mut by_sender: BTreeMap<_, Vec<&Captured>> = BTreeMap::new();
-    for packet in packets.iter().filter(|packet| packet.tcp.is_none()) {
-        let sent = by_sender.entry(*packet.from.ip()).or_default();
-        let mut recent =
-            sent.iter().rev().take_while(|it| packet.time.abs_diff(it.time) < TWICE_WITHIN);
-        if !recent.any(|it| it.ip_id == packet.ip_id && it.payload == packet.payload) {
-            sent.push(packet);
-        }
+    let mut duplicates = Duplicates::default();
+    for packet in packets.iter().filter(|it| it.tcp.is_none() && !duplicates.is_repeated(it)) {
+        by_sender.entry(*packet.from.ip()).or_default().push(packet);
     }
     for sent in by_sender.values() {
         let system = frames(sent).find_map(|(.., frame)| match frame {
@@ -67,22 +61,25 @@ fn system_of(said: ServerAnnouncement<'_>) -> Option<&'static str> {
 }
 
 fn frames<'a>(
-    sent: &[&'a Captured],
-) -> impl Iterator<Item = (&'a Captured, NetbiosName, BrowseFrame<'a>)> {
+    sent: &[&'a Captured<'a>],
+) -> impl Iterator<Item = (&'a Captured<'a>, NetbiosName, BrowseFrame<'a>)> {
     let datagrams = sent.iter().filter(|packet| packet.has_port(datagram::PORT));
     datagrams
         .filter_map(|&packet| peek_frame(&packet.payload).map(|(to, frame)| (packet, to, frame)))
 }
 
+fn gap_ms(a: WallTime, b: WallTime) -> u64 {
+    a.0.abs_diff(b.0) / 1_000_000
+}
+
 /// Runs of packets without a pause of so many seconds.
-fn series<T>(all: &[(Duration, T)], pause_s: u64) -> impl Iterator<Item = &[(Duration, T)]> {
-    all.chunk_by(move |a, b| b.0.abs_diff(a.0).as_secs() < pause_s)
+fn series<T>(all: &[(WallTime, T)], pause_s: u64) -> impl Iterator<Item = &[(WallTime, T)]> {
+    all.chunk_by(move |a, b| gap_ms(a.0, b.0) < pause_s * 1000)
 }
 
 /// `4, 750 ms apart`: by the median of the gaps.
-fn rhythm<T>(run: &[(Duration, T)]) -> String {
-    let mut gaps =
-        Vec::from_iter(run.windows(2).map(|two| two[1].0.abs_diff(two[0].0).as_millis()));
+fn rhythm<T>(run: &[(WallTime, T)]) -> String {
+    let mut gaps = Vec::from_iter(run.windows(2).map(|two| gap_ms(two[0].0, two[1].0)));
     gaps.sort_unstable();
     match gaps.get(gaps.len() / 2) {
         Some(gap) => {

@@ -1,0 +1,73 @@
+//! Reading captures and recordings, for `audit` and `import`.
+
+use super::exit::{Exit, fault, progress_bar};
+use crate::serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
+use crate::traffic::{CaptureEnd, CaptureError, SeenTraffic, TrafficDigest, capture_begins};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, ErrorKind};
+use std::path::{Path, PathBuf};
+
+/// Whether a file with these first 16 bytes is one for [`read`].
+pub(super) fn begins(start: &[u8]) -> bool {
+    capture_begins(start) || recording_begins(start)
+}
+
+/// What the files show together.
+pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
+    // Before the long work.
+    for (at, path) in paths.iter().enumerate() {
+        path.metadata().map_err(|error| unread(path, &error))?;
+        if paths[..at].contains(path) {
+            return Err(mistake!("{} is named twice", path.display()));
+        }
+    }
+    let mut digest = TrafficDigest::default();
+    for path in paths {
+        let mut file = BufReader::new(File::open(path).map_err(|error| unread(path, &error))?);
+        if recording_begins(file.fill_buf().map_err(|error| unread(path, &error))?) {
+            recording(path, &mut digest)?;
+            continue;
+        }
+        let bar = progress_bar(
+            path.metadata().map_or(0, |it| it.len()),
+            "{wide_bar} {bytes} of {total_bytes}",
+        );
+        let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
+        bar.finish_and_clear();
+        read.map_err(|error| match error {
+            CaptureError::Io(error) => unread(path, &error),
+            error => mistake!("{}: {error}", path.display()),
+        })?;
+    }
+    Ok(digest.finish())
+}
+
+/// A recording holds the questions; a replay gives the answers.
+fn recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
+    let (name, mut end) = (path.display().to_string(), CaptureEnd::default());
+    let replayed = Recording::read(path).and_then(|recording| {
+        replay_tapped(recording, &mut |packet| {
+            end.packets += 1;
+            digest.packet(packet);
+        })
+    });
+    match replayed.map_err(|error| mistake!("{name}: {error}"))?.verdict {
+        ReplayVerdict::Differs(at) => {
+            return Err(mistake!(
+                "{name}: this program answers otherwise ({at}): use the version that recorded it"
+            ));
+        }
+        verdict => end.is_broken = verdict == ReplayVerdict::CutOff,
+    }
+    digest.end_file(&name, &end);
+    Ok(())
+}
+
+fn unread(path: &Path, error: &io::Error) -> Exit {
+    let text = format!("cannot read {}: {error}", path.display());
+    if error.kind() == ErrorKind::NotFound || path.is_dir() {
+        mistake!("{text}")
+    } else {
+        fault(&text)
+    }
+}

@@ -1,0 +1,77 @@
+//! A replayed server's traffic as a capture at its network card would have it, on the standard ports.
+
+use super::input::HostInput;
+use crate::base::WallTime;
+use crate::traffic::Captured;
+use crate::wins::StreamId;
+use crate::wire::{name_service, replication};
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// Recordings do not keep the ports of partners: each stream gets one from here on.
+const PEER_PORTS: u16 = 0x8000;
+
+pub(super) struct ReplayTap<'a> {
+    each: &'a mut dyn FnMut(&Captured<'_>),
+    server: Ipv4Addr,
+    time: WallTime,
+    packets: u64,
+    /// The peer, and the next sequence numbers to the server and from it.
+    streams: BTreeMap<StreamId, (SocketAddrV4, [u32; 2])>,
+}
+
+impl<'a> ReplayTap<'a> {
+    pub fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&Captured<'_>)) -> ReplayTap<'a> {
+        ReplayTap { each, server, time: WallTime(0), packets: 0, streams: BTreeMap::new() }
+    }
+
+    pub fn input(&mut self, input: HostInput<'_>, time: WallTime) {
+        self.time = time;
+        match input {
+            HostInput::Datagram { from, bytes } => self.packet(from, false, None, bytes),
+            HostInput::StreamOpened { stream, peer } => self.open(stream, peer),
+            HostInput::StreamData { stream, bytes } => self.segment(stream, false, bytes),
+            HostInput::StreamClosed { stream } | HostInput::StreamRefused { stream } => {
+                self.close(stream)
+            }
+            _ => {}
+        }
+    }
+
+    pub fn open(&mut self, stream: StreamId, peer: Ipv4Addr) {
+        let first = self.packets as u32;
+        let peer = SocketAddrV4::new(peer, PEER_PORTS | first as u16);
+        self.streams.insert(stream, (peer, [first.wrapping_add(1); 2]));
+        for is_sent in [false, true] {
+            self.packet(peer, is_sent, Some((first, true)), &[]);
+        }
+    }
+
+    pub fn close(&mut self, stream: StreamId) {
+        self.streams.remove(&stream);
+    }
+
+    pub fn segment(&mut self, stream: StreamId, is_sent: bool, bytes: &[u8]) {
+        let Some(&mut (peer, ref mut next)) = self.streams.get_mut(&stream) else { return };
+        let sequence = next[usize::from(is_sent)];
+        next[usize::from(is_sent)] = sequence.wrapping_add(bytes.len() as u32);
+        self.packet(peer, is_sent, Some((sequence, false)), bytes);
+    }
+
+    pub fn packet(
+        &mut self,
+        peer: SocketAddrV4,
+        is_sent: bool,
+        tcp: Option<(u32, bool)>,
+        bytes: &[u8],
+    ) {
+        let own =
+            SocketAddrV4::new(self.server, tcp.map_or(name_service::PORT, |_| replication::PORT));
+        let (from, to) = if is_sent { (own, peer) } else { (peer, own) };
+        self.packets += 1;
+        (self.each)(&Captured {
+            tcp,
+            ..Captured::datagram(self.packets, self.time, from, to, bytes)
+        });
+    }
+}

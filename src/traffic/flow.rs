@@ -1,0 +1,74 @@
+//! One direction of a TCP connection, put together from its segments.
+
+use std::collections::BTreeMap;
+
+/// What a segment that waits costs beside its bytes.
+const SEGMENT_COST: usize = 96;
+
+/// The stream so far. Its owner bounds it by [`TcpFlow::waiting`].
+#[derive(Default, Debug)]
+pub struct TcpFlow {
+    /// The sequence number of its first byte.
+    first: Option<u32>,
+    given: i64,
+    /// Segments behind a gap, by their place in the stream.
+    early: BTreeMap<i64, Vec<u8>>,
+    waiting: usize,
+}
+
+impl TcpFlow {
+    /// Whether a segment with this sequence number and SYN opens another connection between the same ports.
+    pub fn is_ended_by(&self, (sequence, syn): (u32, bool)) -> bool {
+        syn && self.first != Some(sequence.wrapping_add(1))
+    }
+
+    /// The bytes with which the stream goes on after this segment: each once, and in order.
+    pub fn add(&mut self, (sequence, syn): (u32, bool), payload: &[u8]) -> Vec<u8> {
+        if self.is_ended_by((sequence, syn)) {
+            *self = TcpFlow::default();
+        }
+        let sequence = sequence.wrapping_add(syn.into());
+        let expected = self.first.get_or_insert(sequence).wrapping_add(self.given as u32);
+        let at = self.given + i64::from(sequence.wrapping_sub(expected).cast_signed());
+        if payload.len() > self.early.get(&at).map_or(0, Vec::len) {
+            self.waiting += payload.len() + SEGMENT_COST;
+            self.waiting -=
+                self.early.insert(at, payload.to_vec()).map_or(0, |old| old.len() + SEGMENT_COST);
+        }
+        let mut next = Vec::new();
+        while let Some(entry) = self.early.first_entry().filter(|entry| *entry.key() <= self.given)
+        {
+            let (at, bytes) = entry.remove_entry();
+            self.waiting -= bytes.len() + SEGMENT_COST;
+            next.extend(bytes.get((self.given - at) as usize..).unwrap_or_default());
+            self.given = self.given.max(at + bytes.len() as i64);
+        }
+        next
+    }
+
+    /// The memory, in bytes, of what waits behind a gap.
+    pub fn waiting(&self) -> usize {
+        self.waiting
+    }
+
+    /// Gives the first gap up: the stream goes on behind it, with these bytes.
+    pub(super) fn skip_gap(&mut self) -> Vec<u8> {
+        self.given = self.early.first_key_value().map_or(self.given, |(at, _)| *at);
+        self.add((0, false), &[])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stream_is_put_together_from_segments_in_any_order() {
+        let mut flow = TcpFlow::default();
+        flow.add((u32::MAX - 1, true), b"");
+        assert!(flow.add((2, false), b"def").is_empty() && flow.waiting() > 0);
+        assert_eq!(flow.add((u32::MAX, false), b"abcd"), b"abcdef");
+        assert_eq!(flow.add((4, false), b"fg"), b"g");
+        assert!(flow.add((0, false), b"b").is_empty() && flow.waiting() == 0);
+    }
+}
