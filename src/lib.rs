@@ -7,7 +7,7 @@
 //! | module | what it is |
 //! | --- | --- |
 //! | [`base`], [`wire`], [`registry`] | time and chance, bytes, keys and values |
-//! | [`nbt`], [`wins`], [`dhcp`], [`browser`], [`cluster`] | the protocols, which do not know each other |
+//! | [`nbt`], [`wins`], [`dhcp`], [`dns`], [`browser`], [`cluster`] | the protocols, which do not know each other |
 //! | [`nameserver`] | a host behind port 137: its own NetBT and the WINS server, for scenarios and real clients |
 //! | [`net`], [`sim`] | the simulated network; the event loop, and the hosts it runs |
 //! | [`measure`], [`scenario`] | what is recorded; the language of scenarios and the plan they come to |
@@ -30,6 +30,7 @@ pub mod browser;
 pub mod cli;
 pub mod cluster;
 pub mod dhcp;
+pub mod dns;
 pub mod explore;
 mod faults;
 pub mod measure;

@@ -21,6 +21,7 @@ static ALL: &[&Protocol] = &[
     &crate::dhcp::world::DHCP,
     &crate::browser::world::mailslots::MAILSLOTS,
     &crate::browser::world::BROWSERS,
+    &crate::dns::world::DNS,
 ];
 
 /// All of them.

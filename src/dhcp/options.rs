@@ -119,6 +119,19 @@ impl Options {
         Some(&text[..end])
     }
 
+    /// Sets Microsoft's vendor option 1 (MS-DHCPE 2.2.2.1), which Windows asks for from 2000 on.
+    pub fn set_netbios(&mut self, on: bool) -> &mut Options {
+        self.set(OptionCode::VendorExtensions, &[1, 4, 0, 0, 0, if on { 0 } else { 2 }])
+    }
+
+    /// Whether that option says to switch NetBIOS off.
+    pub fn switches_netbios_off(&self) -> bool {
+        let mut inner = Options::default();
+        // They need no end (RFC 2132 8.4): what could be read counts.
+        let _ = inner.read(self.get(OptionCode::VendorExtensions).unwrap_or_default());
+        inner.number(1.into()) == Some(2)
+    }
+
     /// Reads the options of several fields as one list. Pieces of one option are joined (RFC 3396).
     pub(super) fn decode(fields: &[&[u8]]) -> Result<Options, DamagedOption> {
         let mut options = Options::default();

@@ -88,7 +88,7 @@ impl Narrator for HostNarrator {
 }
 
 /// The end of a look-up.
-pub(super) fn lookup_in_words(Ended { lookup, name, found }: &Ended<'_>) -> Saying {
+pub(super) fn lookup_in_words(Ended { lookup, name, found, .. }: &Ended<'_>) -> Saying {
     let took = lookup.ended.since(lookup.started);
     let flaw = match lookup.answer {
         LookupResult::Stale => ": a stale answer, it is there no more",

@@ -34,6 +34,10 @@ pub enum Needs {
     Withholding,
     /// One whose budgets may be exceeded.
     Exceeding,
+    /// A change whose `impact` is asked for.
+    Change,
+    /// A server with zones.
+    Zones,
     /// Hosts with NetBIOS over TCP/IP.
     Clients,
     /// A WINS server.

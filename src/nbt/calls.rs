@@ -33,6 +33,9 @@ impl NbtClient {
                 let query = Query::new(QueryOwner::Service(request), name, now);
                 self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);
             }
+            NameCall::LookUp { request, name, part } => {
+                self.resolve(Query::new(QueryOwner::Resolver(request, part), name, now), now, out);
+            }
             NameCall::NodeStatus { request, name, address } => {
                 if !self.ask_status(StatusPurpose::Call(request), name, address, now) {
                     out.push(NameReply::NodeStatus { request, address, names: Vec::new() }.into());

@@ -18,6 +18,8 @@ pub struct NameDaemon {
     pub program_tries: u8,
     /// Its wait after each.
     pub program_timeout: SimDuration,
+    /// Its wait after the one broadcast that it sends.
+    pub program_broadcast: SimDuration,
 }
 
 /// The kinds of request that some version has another patience with.
@@ -32,6 +34,8 @@ pub(super) enum Patience {
     PassedOn,
     /// A query of a user's program at a server.
     ProgramQuery,
+    /// The same on the subnet.
+    ProgramBroadcast,
     /// Any other question to one host.
     ServiceQuery,
 }
@@ -40,7 +44,8 @@ impl Patience {
     /// How often the request is sent.
     pub fn tries(self, profile: &NbtProfile) -> u8 {
         match (self, profile.daemon) {
-            (Patience::Broadcast, _) => profile.broadcast_tries,
+            (Patience::ProgramBroadcast, Some(_)) => 1,
+            (Patience::Broadcast | Patience::ProgramBroadcast, _) => profile.broadcast_tries,
             (Patience::Refresh, Some(daemon)) => daemon.refresh_tries,
             (Patience::PassedOn, Some(daemon)) => daemon.passed_on_tries,
             (Patience::ProgramQuery, Some(daemon)) => daemon.program_tries,
@@ -54,7 +59,8 @@ impl Patience {
             return SimDuration::ZERO;
         }
         at_least(match (self, profile.daemon) {
-            (Patience::Broadcast, _) => profile.broadcast_timeout,
+            (Patience::ProgramBroadcast, Some(daemon)) => daemon.program_broadcast,
+            (Patience::Broadcast | Patience::ProgramBroadcast, _) => profile.broadcast_timeout,
             (Patience::ProgramQuery, Some(daemon)) => daemon.program_timeout,
             (Patience::ServiceQuery, _) => profile.server_timeout,
             (_, Some(daemon)) if sent >= self.tries(profile) => {

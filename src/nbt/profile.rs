@@ -344,6 +344,7 @@ impl NbtProfile {
                 passed_on_tries: 2,
                 lingers: SimDuration::from_secs(2),
                 program_tries: 2,
+                program_broadcast: SimDuration::from_millis(250),
                 program_timeout: SimDuration::from_secs(1),
             }),
             claims_on_subnet_too: true,

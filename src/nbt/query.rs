@@ -4,12 +4,15 @@ use super::name_table::ALL_ADAPTERS;
 use super::patience::Patience;
 use crate::base::SimTime;
 use crate::wire::NetbiosName;
+use crate::wire::name_calls::LookupPart;
 
 /// Who waits for a look-up, with the number that its answer bears.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum QueryOwner {
     /// A program of the user's.
     Program(u32),
+    /// The same, through the host's resolver.
+    Resolver(u32, LookupPart),
     /// The service that makes calls.
     Service(u32),
     /// The same, for the list of domain masters.
@@ -78,6 +81,7 @@ impl Query {
     /// How its request is waited for.
     pub fn patience(&self) -> Patience {
         match self.phase {
+            QueryPhase::Broadcast if self.is_of_program() => Patience::ProgramBroadcast,
             QueryPhase::Broadcast => Patience::Broadcast,
             _ if self.is_of_program() => Patience::ProgramQuery,
             _ => Patience::ServiceQuery,
@@ -86,7 +90,7 @@ impl Query {
 
     /// Whether a program of the user's waits for it.
     pub fn is_of_program(&self) -> bool {
-        matches!(self.asker, QueryOwner::Program(_))
+        matches!(self.asker, QueryOwner::Program(_) | QueryOwner::Resolver(..))
     }
 
     /// Whether one answer serves both.
@@ -94,9 +98,19 @@ impl Query {
         self.name == other.name
             && self.adapter == other.adapter
             && self.is_for_servers() == other.is_for_servers()
+            && self.part() == other.part()
     }
 
-    /// Whether nobody but servers is asked.
+    /// Who is asked.
+    pub fn part(&self) -> LookupPart {
+        match self.asker {
+            QueryOwner::Resolver(_, part) => part,
+            _ if self.is_for_servers() => LookupPart::Servers,
+            _ => LookupPart::All,
+        }
+    }
+
+    /// Whether nobody but servers is asked, not even LMHOSTS.
     pub fn is_for_servers(&self) -> bool {
         matches!(self.asker, QueryOwner::Proxy | QueryOwner::DomainList(_))
     }

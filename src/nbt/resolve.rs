@@ -7,7 +7,7 @@ use super::query::{Query, QueryOwner, QueryPhase};
 use super::servers::ServerStanding;
 use super::types::{Answered, NbtOutput, Resolution};
 use crate::base::{Outbox, SimTime};
-use crate::wire::name_calls::NameReply;
+use crate::wire::name_calls::{LookupPart, NameReply};
 use crate::wire::name_service::compose;
 use crate::wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord};
 use crate::wire::{NetbiosName, Suffix};
@@ -56,7 +56,11 @@ impl NbtClient {
 
     fn procedure_of(&self, index: usize) -> NodeType {
         let query = &self.queries[index];
-        if query.is_for_servers() { NodeType::P } else { self.resolves_as(&query.name) }
+        match query.part() {
+            LookupPart::All => self.resolves_as(&query.name),
+            LookupPart::Servers => NodeType::P,
+            LookupPart::Broadcast => NodeType::B,
+        }
     }
 
     /// Sends a query on its way from the beginning.
@@ -238,6 +242,11 @@ impl NbtClient {
                 out.push(
                     NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
                 );
+            }
+            QueryOwner::Resolver(request, _) => {
+                let (addresses, way) =
+                    (resolution.addresses(out).collect(), source.way(resolution));
+                out.push(NameReply::LookedUp { request, addresses, way }.into());
             }
             QueryOwner::Proxy => {}
             QueryOwner::DomainList(request) => {

@@ -4,7 +4,7 @@ use super::choice::OwnSubnet;
 use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use crate::base::{ByteRange, Outbox, SimTime};
-use crate::wire::name_calls::{NameCall, NameReply};
+use crate::wire::name_calls::{LookupWay, NameCall, NameReply};
 use crate::wire::name_service::{NamePacket, NodeType};
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -176,6 +176,21 @@ pub enum Answered {
     /// Nobody could be asked: no server was usable and the node does not broadcast, or the client was
     /// not running or full.
     Nobody,
+}
+
+impl Answered {
+    /// The same among all ways to find a name.
+    pub fn way(self, resolution: Resolution) -> LookupWay {
+        match self {
+            _ if resolution == Resolution::NotFound => LookupWay::DnsNotAsked,
+            Answered::Nobody => LookupWay::DnsNotAsked,
+            Answered::Local => LookupWay::Own,
+            Answered::Cache => LookupWay::Cache,
+            Answered::Wins(_) => LookupWay::Wins,
+            Answered::Broadcast => LookupWay::Broadcast,
+            Answered::Lmhosts => LookupWay::Lmhosts,
+        }
+    }
 }
 
 /// What a look-up came to.

@@ -33,3 +33,6 @@ pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 
 /// Names are looked up, by whichever protocol.
 pub struct LooksUp;
+
+/// The hosts of a workload want these names again and again.
+pub struct NamesWanted(pub Vec<crate::wire::NetbiosName>);

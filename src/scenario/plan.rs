@@ -58,6 +58,8 @@ pub struct Plan {
     pub expects: Vec<Arc<ExpectPlan>>,
     /// A digest of workloads, faults, steps and probes as they are written, and of all files that are read.
     pub said: u64,
+    /// The moment of the change whose impact is asked for.
+    pub impact_since: Option<SimTime>,
     /// What a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

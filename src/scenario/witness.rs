@@ -9,6 +9,7 @@ use crate::measure::lookups::Lookup;
 use crate::measure::{ExpectationResult, IncidentKind};
 use crate::sim::{Happening, What, World};
 use crate::wire::NetbiosName;
+use crate::wire::name_calls::LookupWay;
 use std::any::Any;
 use std::net::Ipv4Addr;
 
@@ -69,6 +70,8 @@ pub struct Ended<'a> {
     pub name: NetbiosName,
     /// The addresses that were found.
     pub found: &'a [Ipv4Addr],
+    /// Who knew them.
+    pub way: LookupWay,
 }
 
 /// Whom a witness speaks to. All is said of the present moment.

@@ -4,6 +4,7 @@
 //! What hosts of one entry of the file share sits once in a [`GroupPlan`]; a [`HostPlan`] holds only
 //! what is its own, so that a hundred thousand hosts stay affordable.
 
+use super::later::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
 use crate::base::{SimDuration, SimTime};
@@ -124,6 +125,8 @@ pub enum HostProfile {
     Xp,
     /// Samba 4.17 on Linux.
     Samba,
+    /// Windows from Vista and Server 2008 on.
+    Later(&'static LaterWindows),
 }
 
 impl HostProfile {
@@ -133,7 +136,8 @@ impl HostProfile {
         use HostProfile::*;
         match self {
             Nt35 { .. } | Nt351 { .. } | Nt40 { .. } | W2k | W2k3 => None,
-            Wfw | W95 | W98 | Xp => Some(format!("{self} has no {service}")),
+            Later(later) if later.is_server() => None,
+            Wfw | W95 | W98 | Xp | Later(_) => Some(format!("{self} has no {service}")),
             Samba => {
                 Some(format!("no {service} is modelled for Samba: put it on a Windows server"))
             }
@@ -154,6 +158,7 @@ impl std::fmt::Display for HostProfile {
             HostProfile::W98 => ("Windows 98", 0),
             HostProfile::Xp => ("Windows XP", 0),
             HostProfile::Samba => ("Samba", 0),
+            HostProfile::Later(later) => (later.title, 0),
         };
         if sp == 0 { f.write_str(name) } else { write!(f, "{name} SP{sp}") }
     }
@@ -204,7 +209,9 @@ impl GroupPlan {
     /// What a server of this kind works on.
     pub fn hardware(&self) -> HardwareSpec {
         let tcp = match self.profile {
-            HostProfile::W2k | HostProfile::W2k3 | HostProfile::Xp => TcpConfig::W2K,
+            HostProfile::W2k | HostProfile::W2k3 | HostProfile::Xp | HostProfile::Later(_) => {
+                TcpConfig::W2K
+            }
             _ => TcpConfig::NT40,
         };
         HardwareSpec { cpu: self.cpu, disk: self.disk, tcp }

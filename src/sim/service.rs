@@ -171,7 +171,15 @@ pub enum HostNotice {
         node_type: Option<NodeType>,
         /// The NetBIOS scope.
         scope: ScopeId,
+        /// Whether NetBIOS is to be switched off.
+        netbios_off: bool,
+        /// The servers of domain names.
+        domain_servers: Arc<[Ipv4Addr]>,
+        /// Its domain; empty for none.
+        domain: Arc<[u8]>,
     },
+    /// NetBIOS was switched on or off: what lives on it starts or ends.
+    Netbios(bool),
     /// The service or program of this name shall run: one with a database has it here.
     Run(Arc<str>, Option<ServicePlace>),
     /// It shall stop: in order, until [`HostNotice::Fell`], or at once and without an answer.

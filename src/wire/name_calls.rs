@@ -44,6 +44,15 @@ pub enum NameCall {
         /// For which adapter.
         adapter: u8,
     },
+    /// Looks a name up for a program of the user's: [`NameReply::LookedUp`] follows.
+    LookUp {
+        /// The caller's number.
+        request: u32,
+        /// The name.
+        name: NetbiosName,
+        /// Who is asked.
+        part: LookupPart,
+    },
     /// Asks a host for its names (RFC 1002 4.2.17).
     NodeStatus {
         /// The caller's number.
@@ -101,6 +110,15 @@ pub enum NameReply {
         /// Whether the answer came from the subnet, now or when it was cached.
         by_broadcast: bool,
     },
+    /// The look-up of a program has ended.
+    LookedUp {
+        /// The caller's number.
+        request: u32,
+        /// None if nobody knows the name.
+        addresses: Vec<Ipv4Addr>,
+        /// Who knew it.
+        way: LookupWay,
+    },
     /// The names of another host.
     NodeStatus {
         /// The caller's number.
@@ -137,4 +155,76 @@ pub struct FoundDomainMaster {
     pub computer: NetbiosName,
     /// Where it is.
     pub address: Ipv4Addr,
+}
+
+/// Who is asked in the look-up of a program.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum LookupPart {
+    /// Those whom the node type names, then LMHOSTS.
+    All,
+    /// The servers, then LMHOSTS.
+    Servers,
+    /// The subnet.
+    Broadcast,
+}
+
+/// How a name was found; or, if it was not, why DNS did not help.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum LookupWay {
+    /// It is the host's own name.
+    Own,
+    /// An earlier answer was kept.
+    Cache,
+    /// A WINS server knew it.
+    Wins,
+    /// Its holder answered a broadcast.
+    Broadcast,
+    /// It stands in LMHOSTS.
+    Lmhosts,
+    /// It stands in the hosts file.
+    HostsFile,
+    /// A DNS server knew it.
+    Dns,
+    /// Its holder answered by LLMNR.
+    Llmnr,
+    /// Its holder answered by mDNS.
+    Mdns,
+    /// It has digits only, and was taken for an address (Q190294).
+    Number,
+    /// Not found: this host, program or suffix has no use of DNS.
+    DnsNotAsked,
+    /// Not found: the host knows no DNS server.
+    NoDnsServer,
+    /// Not found: it has no suffix to put behind the name.
+    NoDnsSuffix,
+    /// Not found: the name has characters that DNS does not take.
+    NoDnsName,
+    /// Not found: DNS servers were silent, or failed.
+    DnsSilent,
+    /// Not found: DNS has it under none of the suffixes.
+    NotInDns,
+}
+
+impl LookupWay {
+    /// What follows "found by", or "not found:".
+    pub fn words(self) -> &'static str {
+        match self {
+            LookupWay::Own => "the host itself",
+            LookupWay::Cache => "the cache",
+            LookupWay::Wins => "WINS",
+            LookupWay::Broadcast => "broadcast",
+            LookupWay::Lmhosts => "LMHOSTS",
+            LookupWay::HostsFile => "the hosts file",
+            LookupWay::Dns => "DNS",
+            LookupWay::Llmnr => "LLMNR",
+            LookupWay::Mdns => "mDNS",
+            LookupWay::Number => "reading it as an address",
+            LookupWay::DnsNotAsked => "DNS is not asked",
+            LookupWay::NoDnsServer => "no DNS server is set",
+            LookupWay::NoDnsSuffix => "no DNS suffix is set",
+            LookupWay::NoDnsName => "it cannot be a DNS name",
+            LookupWay::DnsSilent => "DNS does not answer",
+            LookupWay::NotInDns => "DNS does not have it",
+        }
+    }
 }

@@ -365,6 +365,8 @@ impl Service for BrowserService {
     fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
         match *notice {
             HostNotice::NameReply(ref reply) => self.tell(BrowserInput::Name(reply), desk),
+            HostNotice::Netbios(true) => self.boot(desk),
+            HostNotice::Netbios(false) => self.gone(Death::ShutDown, desk),
             HostNotice::PrimaryController(is) => {
                 self.role =
                     if is { DomainRole::PrimaryController } else { DomainRole::BackupController };

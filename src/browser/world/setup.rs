@@ -152,6 +152,9 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
     };
     let (version, service_pack) = version_of(plan.group_of(host).profile);
     let mut profile = BrowserProfile::new(version, service_pack, role);
+    if let HostProfile::Later(later) = plan.group_of(host).profile {
+        profile.os_version = later.version;
+    }
     let changed = set_parameters(&PARAMETERS, &mut profile, table);
     if in_domain == Role::Minimal {
         // Without a server there is nothing to announce, and nothing to hand a list out (Q134304).
@@ -185,7 +188,8 @@ fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
         HostProfile::Nt351 { sp } => (BrowserVersion::Nt351, sp),
         HostProfile::Nt40 { sp } => (BrowserVersion::Nt40, sp),
         HostProfile::W2k => (BrowserVersion::W2k, 0),
-        HostProfile::Xp => (BrowserVersion::Xp, 0),
+        HostProfile::Later(later) if later.is_server() => (BrowserVersion::W2k3, 0),
+        HostProfile::Xp | HostProfile::Later(_) => (BrowserVersion::Xp, 0),
         HostProfile::W2k3 => (BrowserVersion::W2k3, 0),
         HostProfile::Samba => (BrowserVersion::Samba, 0),
     }

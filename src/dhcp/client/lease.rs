@@ -36,15 +36,17 @@ pub struct LeaseOptions {
     /// Routers, the preferred one first.
     pub routers: Box<[Ipv4Addr]>,
     /// DNS servers in order.
-    pub dns_servers: Box<[Ipv4Addr]>,
+    pub dns_servers: Arc<[Ipv4Addr]>,
     /// The DNS domain; empty is none.
-    pub domain: Box<[u8]>,
+    pub domain: Arc<[u8]>,
     /// WINS servers in order, the primary first.
     pub wins_servers: Arc<[Ipv4Addr]>,
     /// The NetBIOS node type; `None` leaves the client as it is set up.
     pub node_type: Option<NodeType>,
     /// The NetBIOS scope.
     pub scope: ScopeId,
+    /// Whether NetBIOS is to be switched off.
+    pub netbios_off: bool,
 }
 
 /// Sets of options that clients share.
@@ -93,17 +95,17 @@ impl Lease {
             }
             _ => (part(4), part(7)),
         };
-        let addresses = |code| options.addresses(code).collect();
         let scope = options.text(OptionCode::NetBiosScope).unwrap_or_default();
         let read = LeaseOptions {
             mask: options.address(OptionCode::SubnetMask).unwrap_or_else(|| class_mask(ack.yours)),
-            routers: addresses(OptionCode::Router),
-            dns_servers: addresses(OptionCode::DomainNameServer),
+            routers: options.addresses(OptionCode::Router).collect(),
+            dns_servers: options.addresses(OptionCode::DomainNameServer).collect(),
             domain: options.text(OptionCode::DomainName).unwrap_or_default().into(),
             wins_servers: options.addresses(OptionCode::NetBiosNameServers).collect(),
             node_type: options
                 .byte(OptionCode::NetBiosNodeType)
                 .and_then(|number| NodeType::from_number(number.into())),
+            netbios_off: options.switches_netbios_off(),
             scope: ScopeId::new(scope).unwrap_or_default(),
         };
         (!ack.yours.is_unspecified()).then_some(Lease {

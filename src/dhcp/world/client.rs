@@ -76,6 +76,7 @@ fn profile_of(version: HostProfile) -> ClientProfile {
         // more.
         HostProfile::Samba => ClientProfile::nt40(),
         HostProfile::W2k3 | HostProfile::Xp => ClientProfile::xp(),
+        HostProfile::Later(_) => ClientProfile::vista(),
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => ClientProfile::nt351(),
         HostProfile::Nt40 { sp } => ClientProfile::nt40_sp(sp),
     }
@@ -113,6 +114,9 @@ impl Automatic {
                         name_servers: options.wins_servers.clone(),
                         node_type: options.node_type,
                         scope: options.scope.clone(),
+                        netbios_off: options.netbios_off,
+                        domain_servers: options.dns_servers.clone(),
+                        domain: options.domain.clone(),
                     });
                     if desk.set_address(Some(lease.address)) {
                         desk.tell_news(ClientNews::Has(lease.address, lease.server, *how));

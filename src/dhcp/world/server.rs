@@ -6,7 +6,8 @@ use super::relay::{Occupied, send};
 use super::{SERVERS, events, open_ports};
 use crate::base::{Machine, Outbox, SimTime, SpareOutbox};
 use crate::dhcp::{
-    DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ServerEvent, ServerInput, ServerOutput,
+    DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ScopeSubnet, ServerEvent, ServerInput,
+    ServerOutput,
 };
 use crate::registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
 use crate::registry::{KeyPath, Value};
@@ -39,6 +40,21 @@ pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
             [] => config.options.remove(code),
             _ => _ = config.options.set(code, value),
         }
+    }
+}
+
+/// The same for one scope. No scope can take back what the server says, so that goes to the other scopes.
+fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet) {
+    for (code, value) in options.iter() {
+        for scope in &mut config.scopes {
+            let before =
+                scope.options.get(code).or(config.options.get(code)).unwrap_or_default().to_vec();
+            match if scope.subnet == subnet { value } else { &before } {
+                [] => scope.options.remove(code),
+                value => _ = scope.options.set(code, value),
+            }
+        }
+        config.options.remove(code);
     }
 }
 
@@ -89,7 +105,12 @@ pub(super) struct ServerService {
 
 impl ServerService {
     /// An administrator changes options. Whether that could be done: on a node only while it runs there.
-    pub(super) fn set_options(&mut self, options: &Options, desk: &mut Desk<'_>) -> bool {
+    pub(super) fn set_options(
+        &mut self,
+        options: &Options,
+        scope: Option<ScopeSubnet>,
+        desk: &mut Desk<'_>,
+    ) -> bool {
         if self.is_clustered {
             let Some(registry) = self.server.as_ref().and(desk.registry_mut()) else {
                 return false;
@@ -100,6 +121,8 @@ impl ServerService {
                 debug_assert!(set.is_ok(), "a value has room for any option");
             }
             desk.registry_changed();
+        } else if let Some(scope) = scope {
+            change_scope(&mut self.config, options, scope);
         } else {
             change(&mut self.config, options);
         }

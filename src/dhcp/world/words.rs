@@ -114,7 +114,22 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             return None;
         };
         let cluster = serves.clustered.and(build.plan.cluster_of(host));
+        let is_clustered = cluster.is_some();
         let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
+        let scopes = Vec::from_iter(serves.scopes.iter().map(|(_, scope)| scope.subnet));
+        let scope = table
+            .get("subnet")
+            .and_then(|node| build.subnet(node))
+            .map(|on| scope_subnet(build, on));
+        if scope.is_some_and(|scope| !scopes.contains(&scope)) {
+            build.mistake(table.span("subnet"), format!("`{name}` has no scope for this subnet"));
+        } else if scope.is_some() && is_clustered {
+            build.mistake(
+                table.span("subnet"),
+                "the options of a clustered server change for all scopes at once",
+            );
+        }
+        let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
         if options.is_empty() {
             build.out.refuse(entry.key_span, "this changes no option", "add `wins` or `node_type`");
             return None;
@@ -129,9 +144,9 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             build.mistake(entry.key_span, error.to_string());
             return None;
         }
-        Some(Step::new(format!("{name}: DHCP says {}", in_words(table)), move |stage| {
+        Some(Step::new(format!("{name}: DHCP says{there} {}", in_words(table)), move |stage| {
             let set = |server: &mut ServerService, desk: &mut Desk<'_>| {
-                server.set_options(&options, desk)
+                server.set_options(&options, scope, desk)
             };
             if !hosts.iter().any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true)) {
                 stage.remark("no server takes it");
@@ -158,13 +173,21 @@ const OPTIONS: &[Key] = &[
     key("dns", List(&HostOrAddress), "DNS servers (option 6)."),
     key("domain", Text, "The DNS domain (option 15)."),
     key("netbios_scope", Text, "The NetBIOS scope (option 47)."),
+    key(
+        "netbios",
+        Switch,
+        "False switches NetBIOS off, from Windows 2000 on (vendor option 1, KB313314).",
+    ),
 ];
 
 static CHANGE: Spec = Spec {
     more: OPTIONS,
     ..spec(
         "a change of options",
-        &[must("server", Ref("host"), "Which server; of a clustered one, any node.")],
+        &[
+            must("server", Ref("host"), "Which server; of a clustered one, any node."),
+            key("subnet", Ref("subnet"), "Only in the scope of this subnet. Default: in all."),
+        ],
     )
 };
 
@@ -218,6 +241,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         HostProfile::Nt40 { sp } => DhcpProfile::nt40_sp(sp),
         HostProfile::W2k => DhcpProfile::w2k(),
         HostProfile::W2k3 => DhcpProfile::w2k3(),
+        HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
         other => {
             build.mistake(entry.key_span, other.lacks("DHCP server")?);
             return None;
@@ -259,8 +283,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
 
 fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
     let subnet = build.subnet(table.get("subnet")?)?;
-    let plan = &build.plan.subnets[subnet.index()];
-    let own = ScopeSubnet::new(plan.prefix.network(), plan.prefix.bits());
+    let own = scope_subnet(build, subnet);
     let range = range(build, table.get("range")?)?;
     let mut scope = ScopeConfig::new(own, range, &config.profile);
     scope.exclusions =
@@ -301,6 +324,11 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     Some(scope)
 }
 
+fn scope_subnet(build: &Build<'_>, subnet: crate::net::SubnetId) -> ScopeSubnet {
+    let prefix = build.plan.subnets[subnet.index()].prefix;
+    ScopeSubnet::new(prefix.network(), prefix.bits())
+}
+
 fn range(build: &mut Build<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
     let range = range_of(text);
@@ -338,6 +366,9 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
             options.set(code, text.as_bytes());
         }
     }
+    if let Some(on) = table.switch("netbios") {
+        options.set_netbios(on);
+    }
     if let Some(node) = table.get("netbios_scope") {
         build.netbios_scope(node, false);
     }
@@ -350,6 +381,7 @@ fn in_words(table: &Table) -> String {
         let values: Vec<&str> =
             table.get(key.name)?.items().iter().filter_map(Item::text).collect();
         let values = if values.is_empty() { "none".into() } else { values.join(" and ") };
+        let values = table.switch(key.name).map_or(values, |on| on.to_string());
         Some(format!("{} = {values}", key.name))
     };
     OPTIONS.iter().filter_map(one).collect::<Vec<_>>().join(", ")

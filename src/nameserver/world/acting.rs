@@ -71,9 +71,14 @@ impl Effects for Acting<'_, '_> {
                 let to = SocketAddrV4::new(self.desk.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }
-            NbtOutput::Resolved { request, resolution, started, .. } => {
+            NbtOutput::Resolved { request, resolution, started, source, .. } => {
                 let addresses = self.desk.keep_addresses(resolution.addresses(out));
-                self.desk.tell_news(NbtNews::Resolved { request, started, addresses });
+                self.desk.tell_news(NbtNews::Resolved {
+                    request,
+                    started,
+                    addresses,
+                    way: source.way(resolution),
+                });
             }
             NbtOutput::Reply(ref reply) => self.desk.notify(HostNotice::NameReply(*reply.clone())),
             NbtOutput::NameState { name, kind, state, adapter } => {

@@ -9,7 +9,10 @@ use crate::registry::services::wins::WinsSettings;
 use crate::sim::kernel::Kernel;
 use crate::sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, World};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
+use crate::wire::name_calls::LookupWay;
 use crate::wire::{ScopeId, Suffix};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 /// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
 pub fn install_names(
@@ -75,9 +78,37 @@ impl World {
             // Without an address there is no NetBT, and whoever looks for a name finds nobody.
             NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
                 let (started, addresses) = (desk.time(), (0, 0));
-                desk.tell_news(NbtNews::Resolved { request, started, addresses });
+                desk.tell_news(NbtNews::Resolved {
+                    request,
+                    started,
+                    addresses,
+                    way: LookupWay::DnsNotAsked,
+                });
             }
             input => names.tell_netbt(At::Own, input, desk),
+        });
+    }
+
+    /// An administrator types other WINS servers in; with none, those of a lease count.
+    pub fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            let Some(install) = &mut names.install else { return };
+            (install.servers, install.plain.1) = (servers.clone(), servers.clone());
+            if install.plain.0.node_type.is_none() && !install.config.keeps_node_type {
+                // It was H or B only because it had servers, or none.
+                Arc::make_mut(&mut install.config).node_type = None;
+                let config = install.config.clone();
+                names.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+            }
+            names.take_settings(desk);
+        });
+    }
+
+    /// An administrator switches NetBIOS over TCP/IP off, for good.
+    pub fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            names.switch.by_hand = true;
+            names.follow_switch(desk);
         });
     }
 

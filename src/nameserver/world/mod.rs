@@ -8,6 +8,7 @@ mod acting;
 mod asked;
 mod ports;
 pub(crate) mod scenario;
+mod switching;
 mod wins;
 
 pub use asked::{install_clustered_wins, install_names};
@@ -40,6 +41,7 @@ pub struct Names {
     keys: Option<Box<NetBtKeys>>,
     /// What the network says of its name servers, node type and scope, for a host that is told nothing else.
     learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
+    switch: switching::NetbiosSwitch,
     own: NameHost,
     further: Vec<Further>,
     wins: Option<Box<WinsPart>>,
@@ -142,6 +144,8 @@ impl Names {
         if after.stopped && desk.life() == Life::ShuttingDown {
             self.stop_wins(desk);
             desk.stopped();
+        } else if after.stopped {
+            self.has_left(desk);
         }
     }
 
@@ -189,6 +193,27 @@ impl Names {
             Arc::new(NbtConfig { node_type, scope: scope.clone(), ..NbtConfig::clone(&set) });
         known.push((set, made.clone()));
         made
+    }
+
+    /// NetBT takes the servers, node type and scope that hold now.
+    fn take_settings(&mut self, desk: &mut Desk<'_>) {
+        let (Some(install), Some(netbt)) =
+            (&self.install, self.netbt().filter(|_| !self.switch.is_leaving))
+        else {
+            return;
+        };
+        let (servers, from) = (self.servers(&install.servers), netbt.current_server());
+        let config = self.config(netbt.config().clone(), desk);
+        if !Arc::ptr_eq(&config, netbt.config()) {
+            self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+        }
+        self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
+        let to = self.netbt().and_then(NbtClient::current_server);
+        if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
+            desk.tell_news(NbtNews::ServerSwitched { from, to });
+        } else if from != to {
+            desk.tell_news(NbtNews::HasServer(to.is_some()));
+        }
     }
 
     /// A proxy agent hears all broadcasts of a subnet, or does not any more.
@@ -318,7 +343,8 @@ impl Service for Names {
     }
 
     fn boot(&mut self, desk: &mut Desk<'_>) {
-        if let Some(install) = &self.install {
+        self.switch.has_left = self.is_switched_off();
+        if let Some(install) = self.install.as_ref().filter(|_| !self.switch.has_left) {
             let addresses: Vec<Ipv4Addr> = desk.adapters().map(|(.., address)| address).collect();
             // Transaction ids start anywhere: two boots of a host must not repeat each other's.
             let ids = (desk.host().0 as u16)
@@ -349,10 +375,8 @@ impl Service for Names {
     }
 
     fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
-        for (_, on, _) in Vec::from_iter(desk.adapters()) {
-            listen(&self.own, on, false, desk);
-            self.overhear(on, false, desk);
-        }
+        self.close_ears(desk);
+        (self.switch.is_leaving, self.switch.has_left) = (false, false);
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead machine does not.
             place.lease.give_up();
@@ -415,22 +439,12 @@ impl Service for Names {
                 };
                 self.tell_netbt(At::Further(place), input, desk);
             }
-            HostNotice::NameCall(call) => self.tell_netbt(At::Own, NbtInput::Call(call), desk),
-            HostNotice::Network { ref name_servers, node_type, ref scope } => {
+            HostNotice::NameCall(call) => self.called(call, desk),
+            HostNotice::Network { ref name_servers, node_type, ref scope, netbios_off, .. } => {
                 self.learnt = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
-                let (Some(install), Some(netbt)) = (&self.install, self.netbt()) else { return };
-                let (servers, from) = (self.servers(&install.servers), netbt.current_server());
-                let config = self.config(netbt.config().clone(), desk);
-                if !Arc::ptr_eq(&config, netbt.config()) {
-                    self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
-                }
-                self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
-                let to = self.netbt().and_then(NbtClient::current_server);
-                if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
-                    desk.tell_news(NbtNews::ServerSwitched { from, to });
-                } else if from != to {
-                    desk.tell_news(NbtNews::HasServer(to.is_some()));
-                }
+                self.switch.by_lease = netbios_off;
+                self.follow_switch(desk);
+                self.take_settings(desk);
             }
             HostNotice::Run(ref name, Some(ref place)) if self.is_called(name) => {
                 self.run_wins(place.clone(), desk);

@@ -171,7 +171,7 @@ impl Setup for NameSetup {
     }
 
     fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {
-        if let Some(&mute) = hosts.iter().find(|&&host| build.plan.nbt_of(host).is_none()) {
+        if let Some(&mute) = hosts.iter().find(|&&host| !build.plan.finds_names(host)) {
             build.needs_netbt(mute, span);
         }
     }
@@ -208,6 +208,8 @@ impl Setup for NameSetup {
             | Needs::LookUps
             | Needs::Withholding
             | Needs::Exceeding
+            | Needs::Zones
+            | Needs::Change
             | Needs::Lists
             | Needs::ListRequests => return None,
             Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),

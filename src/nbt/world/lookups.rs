@@ -5,15 +5,19 @@ use super::steps::mute;
 use super::words::ASKED_NAME;
 use super::{NbtNews, has_all_names};
 use crate::base::Stream;
+use crate::dns::world::ResolverService;
+use crate::dns::{AskingProgram, ResolverInput};
 use crate::nbt::NbtInput;
 use crate::scenario::document::Table;
 use crate::scenario::grammar::Kind::*;
-use crate::scenario::grammar::{Spec, key, must, spec};
+use crate::scenario::grammar::{Key, Spec, key, must, spec};
+use crate::scenario::parameters::{Worded, word_of};
 use crate::scenario::{
-    Build, HostRef, LooksUp, Next, Probe, Source, Stage, Step, Word, WorkPace, Workload,
-    table_word, word,
+    Build, HostRef, LooksUp, NamesWanted, Next, Probe, Source, Stage, Step, Word, WorkPace,
+    Workload, away, table_word, word,
 };
-use crate::sim::Life;
+use crate::sim::{Life, World};
+use crate::wire::Suffix;
 
 /// What clients do.
 pub static WORKLOADS: &[Word<Workload>] = &[table_word(
@@ -32,8 +36,10 @@ pub const LOOKUP: Word<Step> = table_word(
         let target = table.get("name").and_then(|n| build.lookup_target(n))?;
         let look = if hosts.len() == 1 { "looks" } else { "look" };
         let says = format!("{} {look} {} up", build.words().hosts(&hosts), target.name);
-        let step =
-            Step::at_each(&hosts, says, mute, move |h, stage| stage.look_up(h, target, true));
+        let by = program(build, table, &hosts, &[target]);
+        let step = Step::at_each(&hosts, says, finds_nothing, move |h, stage| {
+            stage.look_up(h, target, by, true)
+        });
         Some(step.tells(LooksUp).tells(NamesAsked(vec![target])))
     },
 );
@@ -74,7 +80,8 @@ pub static PROBES: &[Word<Probe>] = &[
             let target = table.get("name").and_then(|n| build.lookup_target(n));
             let (host, target) = (*hosts.first()?, target?);
             let says = format!("time until {} knows {}", build.words().host(host), target.name);
-            let ask = Box::new(move |stage: &mut Stage<'_>| stage.look_up(host, target, false));
+            let by = program(build, table, &hosts, &[target]);
+            let ask = Box::new(move |stage: &mut Stage<'_>| stage.look_up(host, target, by, false));
             let mut probe = Probe::new(says, "s", Source::Lookup(host, target.name, ask));
             probe.facts.add(LooksUp);
             probe.facts.add(NamesAsked(vec![target]));
@@ -91,11 +98,51 @@ static LOOKUPS: Spec = Spec {
             must("hosts", Hosts, "Who asks."),
             must("names", Hosts, "Hosts to look up, or NetBIOS names with their suffix (CORP#1C)."),
             key("cache", Switch, "Whether the client's name cache may answer. Default true."),
+            BY,
         ],
     )
 };
 
-static ONE_LOOKUP: Spec = spec("a look-up", &[must("host", Hosts, "Who asks."), ASKED_NAME]);
+static ONE_LOOKUP: Spec = spec("a look-up", &[must("host", Hosts, "Who asks."), ASKED_NAME, BY]);
+
+const BY: Key = key(
+    "by",
+    AskingProgram::KIND,
+    "What kind of program asks at a host with `dns`. Default: smb for suffix 20, sockets for 00, else netbios.",
+);
+
+/// The program that a table names.
+fn program(
+    build: &mut Build<'_>,
+    table: &Table,
+    hosts: &[HostRef],
+    targets: &[LookupTarget],
+) -> Option<AskingProgram> {
+    let by = table.value("by")?;
+    let (suffixes, which): (&[_], _) = match by {
+        AskingProgram::Netbios => return Some(by),
+        AskingProgram::Sockets | AskingProgram::Smb => {
+            (&[Suffix::WORKSTATION, Suffix::SERVER], "00 and 20")
+        }
+        AskingProgram::Locator => (&[Suffix::DOMAIN_CONTROLLERS], "1C"),
+    };
+    if let Some(other) = targets.iter().find(|target| !suffixes.contains(&target.name.suffix())) {
+        build.mistake(
+            table.span("by"),
+            format!("`{}` is for names with {which}, not for {}", word_of(by), other.name),
+        );
+    }
+    if hosts.iter().all(|&host| build.plan.resolver_of(host).is_none()) {
+        build.no_effect(table, "by", "none of these hosts has `dns`");
+    }
+    Some(by)
+}
+
+/// Why a host looks nothing up.
+fn finds_nothing(host: HostRef, world: &World) -> Option<&'static str> {
+    let has_resolver = world.host(host.id()).service::<ResolverService>().is_some();
+    if has_resolver { away(host, world) } else { mute(host, world) }
+}
 
 fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     let pace = WorkPace::read(build, table);
@@ -111,9 +158,11 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     }
     targets.dedup();
     let use_cache = table.switch("cache").unwrap_or(true);
+    let by = program(build, table, hosts.as_ref()?, &targets);
+    let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", word_of(by)));
     let (hosts, pace, words) = (hosts?, pace?, build.words());
     let says = format!(
-        "{} look up {}, {}{}",
+        "{} look up {}{by_key}, {}{}",
         words.hosts(&hosts),
         words.targets(&targets),
         pace.in_words(),
@@ -137,12 +186,12 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         }
         let after = Some(pace.gap(stream));
         if let Some(&target) = targets.get(chosen) {
-            stage.look_up(host, target, use_cache);
+            stage.look_up(host, target, by, use_cache);
             let plan = stage.plan;
             stage.as_if("step", stage.now(), host, |host| {
                 let name =
                     target.host.map_or(target.name.to_string(), |it| plan.name_of(it).into());
-                format!("lookup = {{ host = {host:?}, name = {name:?} }}")
+                format!("lookup = {{ host = {host:?}, name = {name:?}{by_key} }}")
             });
         }
         Next { back: None, after }
@@ -150,13 +199,20 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     Some(
         Workload::new(says, hosts, first, Some(Box::new(work)))
             .tells(LooksUp)
+            .tells(NamesWanted(all.iter().map(|target| target.name).collect()))
             .tells(NamesAsked(all)),
     )
 }
 
 impl Stage<'_> {
     /// A client looks a name up, past its cache if that may not answer.
-    pub fn look_up(&mut self, client: HostRef, target: LookupTarget, use_cache: bool) {
+    pub fn look_up(
+        &mut self,
+        client: HostRef,
+        target: LookupTarget,
+        by: Option<AskingProgram>,
+        use_cache: bool,
+    ) {
         if self.world.host(client.id()).life() != Life::On {
             return;
         }
@@ -165,6 +221,23 @@ impl Stage<'_> {
         self.awaits(request);
         if !use_cache {
             self.world.ask(client.id(), NbtInput::Purge, self.sched);
+        }
+        // Without an address a host asks nobody.
+        if self.plan.resolver_of(client).is_some()
+            && !self.world.host(client.id()).address().is_unspecified()
+        {
+            let by = by.unwrap_or(match target.name.suffix() {
+                Suffix::SERVER => AskingProgram::Smb,
+                Suffix::WORKSTATION => AskingProgram::Sockets,
+                _ => AskingProgram::Netbios,
+            });
+            self.world.with(client.id(), self.sched, |resolver: &mut ResolverService, desk| {
+                if !use_cache {
+                    resolver.tell(ResolverInput::Flush, desk);
+                }
+                resolver.tell(ResolverInput::Resolve(request, target.name, by), desk);
+            });
+            return;
         }
         let input = NbtInput::Resolve { request, name: target.name };
         self.world.ask(client.id(), input, self.sched);

@@ -5,6 +5,7 @@ use crate::base::SimTime;
 use crate::nbt::NameState;
 use crate::sim::{LogEntry, News};
 use crate::wire::NetbiosName;
+use crate::wire::name_calls::LookupWay;
 use std::net::Ipv4Addr;
 
 /// What it can log (Q120752).
@@ -26,6 +27,8 @@ pub enum NbtNews {
         started: SimTime,
         /// A range of [`crate::sim::Happenings::addresses`]; empty when nobody knows the name.
         addresses: (u32, u32),
+        /// Who knew it.
+        way: LookupWay,
     },
     /// A local name has this state from now on.
     Name(NetbiosName, NameState),

@@ -8,7 +8,11 @@ use crate::scenario::Plan;
 use crate::wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
-    let packet = header.has_port(PORT).then(|| NamePacket::decode(payload).ok())??;
+    // A DNS server asks from its own port, which is the lower one.
+    let packet = [header.source, header.destination]
+        .iter()
+        .any(|end| end.port() == PORT)
+        .then(|| NamePacket::decode(payload).ok())??;
     let name = packet.name().map_or("a name".into(), |(name, _)| name.to_string());
     let record = packet.answer.as_ref().or(packet.additional.as_ref());
     let at = some_of(record.iter().flat_map(|record| record.entries()).map(|entry| entry.address));

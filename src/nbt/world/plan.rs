@@ -118,6 +118,11 @@ impl WorldPlan {
         self.part_of_group(host)
     }
 
+    /// Whether a host can look names up, in whichever way.
+    pub fn finds_names(&self, host: HostRef) -> bool {
+        self.nbt_of(host).is_some() || self.resolver_of(host).is_some()
+    }
+
     /// Whether a host registers its names with a server.
     pub fn uses_wins(&self, host: HostRef) -> bool {
         self.nbt_of(host).is_some_and(|nbt| !nbt.server_addresses.is_empty())

@@ -211,7 +211,7 @@ impl Build<'_> {
         if let Some(node) = table.get("hosts") {
             return self.host_set(node);
         }
-        let all = self.plan.host_refs().filter(|&host| self.plan.nbt_of(host).is_some());
+        let all = self.plan.host_refs().filter(|&host| self.plan.finds_names(host));
         let (clients, servers): (Vec<_>, _) = all.partition(|&h| self.plan.group_of(h).are_clients);
         if clients.is_empty() { servers } else { clients }
     }

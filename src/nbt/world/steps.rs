@@ -139,6 +139,28 @@ pub static STEPS: &[Word<Step>] = &[
         },
     ),
     LOOKUP,
+    table_word(
+        key("set_wins_servers", Table(&SET_SERVERS), "Other WINS servers are typed in at hosts."),
+        "Somebody walks to the machines with fixed addresses, which no DHCP option reaches.",
+        set_servers,
+    ),
+    word(
+        key("netbios_off", Hosts, "NetBIOS over TCP/IP is switched off by hand."),
+        "Somebody chooses \"Disable NetBIOS over TCP/IP\", or a hardening script does.",
+        |build, entry| {
+            let hosts = build.netbt_hosts(&entry.node);
+            if let Some(&server) = hosts.iter().find(|&&host| build.plan.server_on(host).is_some())
+            {
+                let message =
+                    format!("`{}` has WINS, which needs NetBIOS", build.plan.name_of(server));
+                build.mistake(entry.node.span, message);
+            }
+            let says = format!("NetBIOS is switched off at {}", build.words().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, away, |host, stage| {
+                stage.world.switch_netbios_off(host.id(), stage.sched);
+            }))
+        },
+    ),
     PROMOTE,
     DEMOTE,
 ];
@@ -173,6 +195,28 @@ static RELEASE: Spec =
     spec("a release", &[must("host", Ref("host"), "Where."), must("name", Name, "The name.")]);
 static LOG_ON: Spec =
     spec("a logon", &[must("host", Ref("host"), "Where."), must("user", BareName, "Who.")]);
+
+static SET_SERVERS: Spec = spec(
+    "a change of WINS servers",
+    &[
+        must("hosts", Hosts, "Where."),
+        must(
+            "servers",
+            List(&HostOrAddress),
+            "The primary first; [] for none, or those of its lease.",
+        ),
+    ],
+);
+
+fn set_servers(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let hosts = build.netbt_hosts(table.get("hosts")?);
+    let servers: std::sync::Arc<[_]> = build.addresses_of(table.get("servers")?.items()).into();
+    let which = if servers.is_empty() { "none".into() } else { build.words().addresses(&servers) };
+    let says = format!("WINS servers of {}: {which}", build.words().hosts(&hosts));
+    Some(Step::at_each(&hosts, says, away, move |host, stage| {
+        stage.world.set_wins_servers(host.id(), &servers, stage.sched);
+    }))
+}
 
 /// The host of a step, which must have a client.
 fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {

@@ -102,13 +102,13 @@ impl NbtWitness {
     ) {
         match *news {
             NbtNews::Asks(request, target) => _ = self.asked.insert((host, request), target),
-            NbtNews::Resolved { request, started, addresses: (first, end) } => {
+            NbtNews::Resolved { request, started, addresses: (first, end), way } => {
                 let Some(asked) = self.asked.remove(&(host, request)) else { return };
                 let found = &world.happenings.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
-                out.looked_up(&Ended { lookup, name: asked.name, found });
+                out.looked_up(&Ended { lookup, name: asked.name, found, way });
                 let who = &self.plan.hosts[host.index()].name;
                 out.came_of(request, &|| Some(found_in_words(who, found)));
             }

@@ -56,10 +56,20 @@ pub static SCENARIO: Spec = spec(
             "The code page of NetBIOS names: 850 (the default), 437, 852, 866, 1252 and others.",
         ),
 key("swarm", Table(&swarm::SWARM), "Each seed has only some families of the faults; then all heal."),
+        key("impact", Table(&IMPACT), "Runs and sweeps end in a table of who cannot reach what since a change."),
         key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
     ],
 )
 .with(|| brought(SCENARIO.what, |_| &[]));
+
+static IMPACT: Spec = spec(
+    "an impact",
+    &[must(
+        "since",
+        Time,
+        "When the change begins: later look-ups are compared with earlier ones.",
+    )],
+);
 
 const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name with a table \
      of alternatives, each a table of paths and values, in which `remove` lists paths taken out.";

@@ -131,6 +131,16 @@ const OTHER_WORDS: OtherWords = &[
     (&["98", "windows_98", "win98", "windows98"], &["w98"]),
     (&["3.11", "w311", "wfw311", "windows_for_workgroups"], &["wfw"]),
     (&["windows_xp", "winxp"], &["xp"]),
+    (&["7", "windows_7", "win7"], &["w7"]),
+    (&["8", "windows_8", "win8"], &["w8"]),
+    (&["10", "windows_10", "win10"], &["w10"]),
+    (&["11", "windows_11", "win11"], &["w11"]),
+    (&["2008", "server_2008", "w2k8"], &["w2008"]),
+    (&["2012", "server_2012", "w2k12"], &["w2012"]),
+    (&["2016", "server_2016", "w2k16"], &["w2016"]),
+    (&["2019", "server_2019", "w2k19"], &["w2019"]),
+    (&["2022", "server_2022", "w2k22"], &["w2022"]),
+    (&["2025", "server_2025", "w2k25"], &["w2025"]),
     (&["nmbd", "linux", "unix"], &["samba"]),
 ];
 

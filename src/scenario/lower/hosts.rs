@@ -169,6 +169,10 @@ pub(super) fn group(entry: &Entry, table: &Table) -> GroupPlan {
 
 /// The version that a word names.
 fn profile(word: &str) -> HostProfile {
+    if let Some(later) = crate::scenario::LaterWindows::ALL.iter().find(|later| later.word == word)
+    {
+        return HostProfile::Later(later);
+    }
     match values::version(word) {
         ("nt35", sp) => HostProfile::Nt35 { sp: sp.unwrap_or(0) },
         ("nt351", sp) => HostProfile::Nt351 { sp: sp.unwrap_or(5) },

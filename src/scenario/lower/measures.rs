@@ -70,6 +70,7 @@ impl Build<'_> {
             let parts = definition.parts(name).unwrap_or_default();
             let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
             let lacks = match definition.needs {
+                Needs::Change => self.plan.impact_since.is_none().then_some("it has no `impact`"),
                 Needs::LookUps => (!self.plan.has_lookups()).then_some("nobody looks a name up"),
                 needs @ (Needs::Withholding | Needs::Exceeding) => {
                     let swarm = self.plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());

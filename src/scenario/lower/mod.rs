@@ -102,6 +102,7 @@ pub fn lower(
     build.steps();
     build.name_bundles();
     build.probes();
+    build.impact();
     build.expects();
     build.healing();
     build.kb();

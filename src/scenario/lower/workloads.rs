@@ -10,6 +10,15 @@ use crate::scenario::workload::{ProbePlan, WorkloadPlan};
 const PROBE_POINTS_MAX: u64 = 100_000;
 
 impl Build<'_> {
+    /// When the change begins whose impact is asked for.
+    pub(super) fn impact(&mut self) {
+        let root = self.root;
+        self.plan.impact_since = self.start(root.inner("impact"), "since");
+        if !self.plan.has_lookups() {
+            self.no_effect(root, "impact", "nobody looks a name up");
+        }
+    }
+
     pub(super) fn workloads(&mut self) {
         for entry in self.named("workload") {
             let Some(table) = entry.node.table() else { continue };

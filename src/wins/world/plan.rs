@@ -149,7 +149,8 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
         HostProfile::Nt351 { sp } => (WinsVersion::Nt351, sp),
         HostProfile::Nt40 { sp } => (WinsVersion::Nt40, sp),
         HostProfile::W2k => (WinsVersion::W2k, 0),
-        // Those that have no server are refused when the file is read.
+        // Later Windows has this server still, and Samba's was built after it. Those that have none are
+        // refused when the file is read.
         _ => (WinsVersion::W2k3, 0),
     };
     WinsProfile::new(version, sp)

@@ -29,7 +29,9 @@ impl Build<'_> {
         if table.switch("nbt") == Some(false) {
             self.mistake(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
         }
-        if let Some(why) = profile.lacks("WINS server") {
+        if let Some(why) =
+            profile.lacks("WINS server").filter(|_| profile != crate::scenario::HostProfile::Samba)
+        {
             self.mistake(table.span("wins"), why);
         }
         self.plan.set_part_of_group(host, fresh_wins(profile));

@@ -163,8 +163,12 @@ impl Service for MailslotProgram {
     }
 
     fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
-        let HostNotice::NameReply(reply) = notice else { return };
-        let reply: &NameReply = reply;
+        let reply = match notice {
+            HostNotice::NameReply(reply) => reply,
+            HostNotice::Netbios(true) => return self.boot(desk),
+            HostNotice::Netbios(false) => return self.close(desk),
+            _ => return,
+        };
         match *reply {
             NameReply::Settings { ref scope, node_type, .. } => {
                 let settings = (scope.clone(), node_type);

@@ -74,6 +74,7 @@ fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
         HostProfile::W2k => Ok(ClusterProfile::w2k(4)),
         HostProfile::W2k3 => Ok(ClusterProfile::w2k3(2)),
         HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => Err("Cluster Server needs NT 4.0"),
+        HostProfile::Later(_) => Err("the clusters of Server 2008 and later are not modelled"),
         HostProfile::W95 => Err("Windows 95 has no cluster service"),
         HostProfile::Wfw | HostProfile::W98 | HostProfile::Xp | HostProfile::Samba => {
             Err("only Windows servers have a cluster service")

@@ -1,0 +1,146 @@
+//! The resolver of a host.
+
+mod io;
+mod profile;
+mod search;
+mod station;
+mod update;
+
+pub use io::{AskingProgram, ResolverConfig, ResolverInput, ResolverOutput};
+pub use profile::{NameSource, ResolverProfile, RetrySchedule, SourceOrder};
+
+use super::cache::AnswerCache;
+use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
+use crate::base::{Machine, Now, Outbox, SimTime, earliest};
+use search::{NameSearch, SearchTurn, on_link};
+use station::DnsStation;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+use update::DynamicUpdate;
+
+/// Look-ups under way at most; a further one fails at once.
+const SEARCHES_MAX: usize = 256;
+/// Seconds of life in answers to neighbours (RFC 4795 2.8).
+const ON_LINK_TTL: u32 = 30;
+
+/// Finds names for the programs of a host, answers its neighbours, and registers it.
+#[derive(Debug)]
+pub struct Resolver {
+    station: DnsStation,
+    searches: Vec<NameSearch>,
+    update: DynamicUpdate,
+}
+
+impl Resolver {
+    /// That of a computer, without addresses yet. Its transaction ids follow `last_id`.
+    pub fn new(config: Arc<ResolverConfig>, computer: &str, last_id: u16) -> Resolver {
+        let station = DnsStation {
+            config,
+            name: computer.parse().ok(),
+            addresses: Vec::new(),
+            leased_servers: Vec::new(),
+            leased_domain: None,
+            cache: AnswerCache::default(),
+            last_id,
+        };
+        Resolver { station, searches: Vec::new(), update: DynamicUpdate::default() }
+    }
+
+    /// The servers that it asks now, and the suffixes that it tries.
+    pub fn settings(&self) -> (&[Ipv4Addr], Vec<DnsName>) {
+        (self.station.servers(), self.station.suffixes())
+    }
+
+    /// What `ipconfig /displaydns` shows: names, until when they are kept, and the answers.
+    pub fn cached(&self, now: SimTime) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
+        self.station.cache.iter(now)
+    }
+
+    /// The ports on which it answers neighbours, each with the name that it has there.
+    pub fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
+        let (profile, name) = (&self.station.config.profile, self.station.name.as_ref());
+        let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));
+        llmnr
+            .into_iter()
+            .chain(name.filter(|_| profile.mdns).and_then(on_link).map(|name| (MDNS_PORT, name)))
+    }
+
+    fn heard(
+        &mut self,
+        from: SocketAddrV4,
+        port: u16,
+        message: DnsMessage,
+        now: SimTime,
+        out: &mut Outbox<ResolverOutput>,
+    ) {
+        let DnsMessage { id, name, body } = message;
+        match (port, body) {
+            (CLIENT_PORT, DnsBody::Answer(answer)) => {
+                let turn = &mut SearchTurn { station: &mut self.station, now, out };
+                self.searches
+                    .iter_mut()
+                    .for_each(|search| search.answered(from, (id, &name), &answer, turn));
+            }
+            (CLIENT_PORT, DnsBody::Updated(status)) => self.update.answered(id, status, now),
+            (_, DnsBody::Query)
+                if self.names_on_link().any(|own| own.0 == port && own.1 == name) =>
+            {
+                let body =
+                    DnsBody::Answer(DnsAnswer::of(self.station.addresses.clone(), ON_LINK_TTL));
+                let bytes =
+                    out.write(|buffer| buffer.extend(DnsMessage { id, name, body }.encode(true)));
+                out.push(ResolverOutput::Send(port, from, bytes));
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Machine for Resolver {
+    type Input<'a> = ResolverInput<'a>;
+    type Output = ResolverOutput;
+
+    fn handle(&mut self, input: ResolverInput<'_>, now: Now, out: &mut Outbox<ResolverOutput>) {
+        let station = &mut self.station;
+        match input {
+            ResolverInput::Addresses(addresses) => {
+                (station.addresses, self.update) = (addresses, DynamicUpdate::at(now.time));
+            }
+            ResolverInput::Lease(servers, domain) => {
+                (station.leased_servers, station.leased_domain) = (servers.to_vec(), domain);
+                if !station.addresses.is_empty() {
+                    self.update = DynamicUpdate::at(now.time);
+                }
+            }
+            ResolverInput::Resolve(request, name, by) => {
+                let mut search =
+                    NameSearch::new(request, name, by, &SearchTurn { station, now: now.time, out });
+                match self.searches.len() < SEARCHES_MAX {
+                    true => self.searches.push(search),
+                    false => out.push(search.end()),
+                }
+            }
+            ResolverInput::Netbios(request, addresses, way) => {
+                let waiting = self.searches.iter_mut().filter(|search| search.request == request);
+                waiting.for_each(|search| search.netbios_said(addresses, way));
+            }
+            ResolverInput::Datagram(from, port, bytes) => {
+                if let Some(message) = DnsMessage::decode(bytes) {
+                    self.heard(from, port, message, now.time, out);
+                }
+            }
+            ResolverInput::Flush => station.cache = AnswerCache::default(),
+        }
+        self.on_deadline(now, out);
+    }
+
+    fn on_deadline(&mut self, now: Now, out: &mut Outbox<ResolverOutput>) {
+        self.update.go_on(&mut self.station, now.time, out);
+        let turn = &mut SearchTurn { station: &mut self.station, now: now.time, out };
+        self.searches.retain_mut(|search| search.goes_on(turn));
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        earliest(&[self.update.due, self.searches.iter().map(NameSearch::next_deadline).min()])
+    }
+}

@@ -1,0 +1,283 @@
+//! One look-up on its way through the stages of its order.
+
+use super::io::{AskingProgram, ResolverOutput};
+use super::profile::NameSource;
+use super::station::{DnsStation, send_to};
+use crate::base::{Outbox, SimTime};
+use crate::dns::name::CONTROLLERS;
+use crate::dns::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
+use crate::wire::NetbiosName;
+use crate::wire::name_calls::{LookupPart, LookupWay};
+use std::collections::{BTreeSet, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// What a look-up works with during one input.
+pub(super) struct SearchTurn<'a> {
+    pub station: &'a mut DnsStation,
+    pub now: SimTime,
+    pub out: &'a mut Outbox<ResolverOutput>,
+}
+
+/// A question to DNS servers or neighbours that has no answer yet.
+#[derive(Debug)]
+struct OpenQuery {
+    port: u16,
+    id: u16,
+    name: DnsName,
+    sent: usize,
+    due: SimTime,
+    /// Servers that have answered with an error.
+    failed: BTreeSet<Ipv4Addr>,
+}
+
+#[derive(Debug)]
+pub(super) struct NameSearch {
+    pub request: u32,
+    started: SimTime,
+    netbios_name: NetbiosName,
+    /// `None` for one that only NetBIOS can have.
+    name: Option<DnsName>,
+    stages: VecDeque<Vec<NameSource>>,
+    /// When the next stage begins although DNS has not ended.
+    overtakes_at: SimTime,
+    candidates: VecDeque<DnsName>,
+    open: Vec<OpenQuery>,
+    /// Answers that NetBT owes.
+    awaited: usize,
+    found: Vec<Ipv4Addr>,
+    way: LookupWay,
+}
+
+impl NameSearch {
+    pub fn new(
+        request: u32,
+        asked: NetbiosName,
+        by: AskingProgram,
+        turn: &SearchTurn<'_>,
+    ) -> NameSearch {
+        let (station, profile, text) = (&*turn.station, &turn.station.config.profile, asked.text());
+        let name: Option<DnsName> = text.parse().ok();
+        let (stages, candidates) = match by {
+            AskingProgram::Sockets | AskingProgram::Smb => (
+                profile.stages(by == AskingProgram::Smb),
+                name.as_ref().map(|name| station.candidates(name)),
+            ),
+            AskingProgram::Locator if profile.locates_by_dns => {
+                let listed = station
+                    .domain()
+                    .and_then(|domain| format!("{CONTROLLERS}.{domain}").parse().ok());
+                (
+                    vec![vec![NameSource::Dns], vec![NameSource::Netbios]],
+                    listed.map(|name| vec![name]),
+                )
+            }
+            AskingProgram::Locator | AskingProgram::Netbios => {
+                (vec![vec![NameSource::Netbios]], None)
+            }
+        };
+        let (found, way) = match (by, text.parse::<u32>()) {
+            (AskingProgram::Sockets, Ok(number)) => (vec![number.into()], LookupWay::Number),
+            (AskingProgram::Sockets | AskingProgram::Smb, _)
+                if name.is_some() && name == station.name =>
+            {
+                (station.addresses.clone(), LookupWay::Own)
+            }
+            _ => (Vec::new(), LookupWay::DnsNotAsked),
+        };
+        NameSearch {
+            request,
+            started: turn.now,
+            netbios_name: if by == AskingProgram::Sockets {
+                asked.with_suffix(profile.sockets_suffix)
+            } else {
+                asked
+            },
+            name: name.filter(|_| by != AskingProgram::Netbios),
+            stages: stages.into(),
+            overtakes_at: SimTime::MAX,
+            candidates: candidates.unwrap_or_default().into(),
+            open: Vec::new(),
+            awaited: 0,
+            found,
+            way,
+        }
+    }
+
+    pub fn next_deadline(&self) -> SimTime {
+        self.open.iter().map(|query| query.due).fold(self.overtakes_at, SimTime::min)
+    }
+
+    /// Repeats what is due and begins the stages whose turn it is. False when the look-up has ended.
+    pub fn goes_on(&mut self, turn: &mut SearchTurn<'_>) -> bool {
+        while self.found.is_empty() {
+            let is_idle = self.open.is_empty() && self.awaited == 0;
+            if let Some(place) = self.open.iter().position(|query| query.due <= turn.now) {
+                self.send(place, turn);
+            } else if is_idle && self.stages.is_empty() {
+                break;
+            } else if is_idle || self.overtakes_at <= turn.now {
+                self.overtakes_at = SimTime::MAX;
+                for source in self.stages.pop_front().unwrap_or_default() {
+                    self.begin(source, turn);
+                }
+            } else {
+                return true;
+            }
+        }
+        turn.out.push(self.end());
+        false
+    }
+
+    /// What it has come to so far.
+    pub fn end(&mut self) -> ResolverOutput {
+        let addresses = std::mem::take(&mut self.found);
+        ResolverOutput::Resolved {
+            request: self.request,
+            started: self.started,
+            addresses,
+            way: self.way,
+        }
+    }
+
+    fn begin(&mut self, source: NameSource, turn: &mut SearchTurn<'_>) {
+        let config = &turn.station.config;
+        let short = self.name.clone().filter(DnsName::is_short);
+        match source {
+            _ if !self.found.is_empty() => {}
+            NameSource::HostsFile => {
+                let line = self.name.as_ref().and_then(|name| config.hosts_file.get(name)).copied();
+                self.take(line.as_slice(), LookupWay::HostsFile);
+            }
+            NameSource::Dns if turn.station.servers().is_empty() => {
+                self.way = LookupWay::NoDnsServer
+            }
+            NameSource::Dns => {
+                self.way =
+                    if self.name.is_some() { LookupWay::NoDnsSuffix } else { LookupWay::NoDnsName };
+                self.overtakes_at =
+                    config.profile.head_start.map_or(SimTime::MAX, |time| turn.now + time);
+                self.next_candidate(turn);
+            }
+            NameSource::Llmnr => self.ask(LLMNR_PORT, short, turn),
+            NameSource::Mdns => self.ask(MDNS_PORT, short.as_ref().and_then(on_link), turn),
+            NameSource::Netbios if self.name != short && !config.profile.netbios_for_dotted => {}
+            NameSource::Netbios => self.ask_netbios(LookupPart::All, turn),
+            NameSource::Wins => self.ask_netbios(LookupPart::Servers, turn),
+            NameSource::Broadcast => self.ask_netbios(LookupPart::Broadcast, turn),
+            // The profile has put its stages in its place.
+            NameSource::Sockets => {}
+        }
+    }
+
+    fn take(&mut self, addresses: &[Ipv4Addr], way: LookupWay) {
+        if !addresses.is_empty() {
+            (self.found, self.way) = (addresses.to_vec(), way);
+        }
+    }
+
+    fn ask_netbios(&mut self, part: LookupPart, turn: &mut SearchTurn<'_>) {
+        self.awaited += 1;
+        turn.out.push(ResolverOutput::AskNetbios(self.request, self.netbios_name, part));
+    }
+
+    pub fn netbios_said(&mut self, addresses: &[Ipv4Addr], way: LookupWay) {
+        self.awaited = self.awaited.saturating_sub(1);
+        self.take(addresses, way);
+    }
+
+    fn next_candidate(&mut self, turn: &mut SearchTurn<'_>) {
+        while let Some(name) = self.candidates.pop_front().filter(|_| self.found.is_empty()) {
+            let Some(kept) = turn.station.cache.get(&name, turn.now) else {
+                return self.ask(PORT, Some(name), turn);
+            };
+            self.way = LookupWay::NotInDns;
+            self.take(&kept.addresses, LookupWay::Cache);
+        }
+    }
+
+    fn ask(&mut self, port: u16, name: Option<DnsName>, turn: &mut SearchTurn<'_>) {
+        let Some(name) = name else { return };
+        let id = turn.station.new_id();
+        self.open.push(OpenQuery {
+            port,
+            id,
+            name,
+            sent: 0,
+            due: turn.now,
+            failed: BTreeSet::new(),
+        });
+    }
+
+    /// Sends a question once more, or gives it up.
+    fn send(&mut self, place: usize, turn: &mut SearchTurn<'_>) {
+        let (query, profile, servers) =
+            (&mut self.open[place], &turn.station.config.profile, turn.station.servers());
+        let message = DnsMessage { id: query.id, name: query.name.clone(), body: DnsBody::Query };
+        let wait = if query.port == PORT {
+            let next = profile.retries.next(query.sent, servers.len());
+            next.inspect(|(whom, _)| send_to(&servers[whom.clone()], &message, turn.out))
+                .map(|(_, wait)| wait)
+        } else {
+            (query.sent < profile.multicast_tries.into()).then(|| {
+                let bytes = turn.out.write(|buffer| buffer.extend(message.encode(true)));
+                turn.out.push(ResolverOutput::Multicast(query.port, bytes));
+                profile.multicast_timeout
+            })
+        };
+        if let Some(wait) = wait {
+            (query.sent, query.due) = (query.sent + 1, turn.now + wait);
+        } else if self.open.remove(place).port == PORT {
+            // Nobody tries further suffixes at servers that are silent; glibc still tries the bare name.
+            self.way = LookupWay::DnsSilent;
+            self.candidates.retain(DnsName::is_short);
+            self.next_candidate(turn);
+        }
+    }
+
+    /// Takes an answer, if it is to one of its questions.
+    pub fn answered(
+        &mut self,
+        from: SocketAddrV4,
+        (id, name): (u16, &DnsName),
+        answer: &DnsAnswer,
+        turn: &mut SearchTurn<'_>,
+    ) {
+        let is_it =
+            |query: &OpenQuery| (query.port, query.id, &query.name) == (from.port(), id, name);
+        let Some(place) = self.open.iter().position(is_it) else { return };
+        let servers = turn.station.servers();
+        match from.port() {
+            LLMNR_PORT => return self.take(&answer.addresses, LookupWay::Llmnr),
+            MDNS_PORT => return self.take(&answer.addresses, LookupWay::Mdns),
+            _ if !servers.contains(from.ip()) => return,
+            _ if answer.is_final() => {
+                let profile = &turn.station.config.profile;
+                let longest = if answer.addresses.is_empty() {
+                    profile.negative_cache_life
+                } else {
+                    profile.cache_life
+                };
+                turn.station.cache.put(name, answer, longest, turn.now);
+                self.way = LookupWay::NotInDns;
+                self.take(&answer.addresses, LookupWay::Dns);
+            }
+            _ => {
+                let query = &mut self.open[place];
+                if query.failed.insert(*from.ip()) {
+                    query.due = turn.now;
+                }
+                if query.failed.len() < servers.len() {
+                    return;
+                }
+                self.way = LookupWay::DnsSilent;
+            }
+        }
+        self.open.remove(place);
+        self.next_candidate(turn);
+    }
+}
+
+/// A short name as mDNS has it (RFC 6762 3).
+pub(super) fn on_link(name: &DnsName) -> Option<DnsName> {
+    format!("{name}.local").parse().ok()
+}

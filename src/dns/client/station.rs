@@ -1,0 +1,72 @@
+//! What all look-ups of a host share: its name, its settings with what a lease adds, and its cache.
+
+use super::io::{ResolverConfig, ResolverOutput};
+use crate::base::Outbox;
+use crate::dns::cache::AnswerCache;
+use crate::dns::{CLIENT_PORT, DnsMessage, DnsName, PORT};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub(super) struct DnsStation {
+    pub config: Arc<ResolverConfig>,
+    /// `None` if its computer's name can be none in DNS.
+    pub name: Option<DnsName>,
+    pub addresses: Vec<Ipv4Addr>,
+    pub leased_servers: Vec<Ipv4Addr>,
+    pub leased_domain: Option<DnsName>,
+    pub cache: AnswerCache,
+    pub last_id: u16,
+}
+
+impl DnsStation {
+    pub fn new_id(&mut self) -> u16 {
+        self.last_id = self.last_id.wrapping_add(1);
+        self.last_id
+    }
+
+    pub fn servers(&self) -> &[Ipv4Addr] {
+        if self.config.servers.is_empty() { &self.leased_servers } else { &self.config.servers }
+    }
+
+    pub fn domain(&self) -> Option<&DnsName> {
+        self.config.domain.as_ref().or(self.leased_domain.as_ref())
+    }
+
+    /// The search list; without one the primary suffix, that of the lease, and the parents of the primary one.
+    pub fn suffixes(&self) -> Vec<DnsName> {
+        let ResolverConfig { search, domain, profile, .. } = &*self.config;
+        if !search.is_empty() {
+            return search.clone();
+        }
+        let parents = std::iter::successors(domain.clone(), DnsName::parent).skip(1);
+        let parents = parents.take(profile.devolution.into()).filter(|parent| !parent.is_short());
+        let mut all =
+            Vec::from_iter(domain.iter().chain(&self.leased_domain).cloned().chain(parents));
+        all.dedup();
+        all
+    }
+
+    /// What DNS is asked for, one after the other, to find a name.
+    pub fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
+        let mut all =
+            Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.under(suffix)));
+        match name.is_short() {
+            true => all.extend(self.config.profile.asks_bare_name.then(|| name.clone())),
+            false => all.insert(0, name.clone()),
+        }
+        all
+    }
+}
+
+/// Sends a request to DNS servers.
+pub(super) fn send_to(
+    servers: &[Ipv4Addr],
+    message: &DnsMessage,
+    out: &mut Outbox<ResolverOutput>,
+) {
+    let bytes = out.write(|buffer| buffer.extend(message.encode(false)));
+    for &server in servers {
+        out.push(ResolverOutput::Send(CLIENT_PORT, SocketAddrV4::new(server, PORT), bytes));
+    }
+}

@@ -1,0 +1,56 @@
+//! A host registers its addresses: at its start, when they change, and once a day (KB246804).
+
+use super::io::ResolverOutput;
+use super::station::{DnsStation, send_to};
+use crate::base::{Outbox, SimDuration, SimTime};
+use crate::dns::{DnsBody, DnsMessage, DnsStatus};
+
+/// Seconds that others may keep its record (DefaultRegistrationTTL).
+const TTL: u32 = 1200;
+const REFRESH: SimDuration = SimDuration::from_days(1);
+/// After no server has answered.
+const RETRY: SimDuration = SimDuration::from_mins(5);
+
+#[derive(Default, Debug)]
+pub(super) struct DynamicUpdate {
+    pub due: Option<SimTime>,
+    id: u16,
+    sent: usize,
+}
+
+impl DynamicUpdate {
+    pub fn at(due: SimTime) -> DynamicUpdate {
+        DynamicUpdate { due: Some(due), ..DynamicUpdate::default() }
+    }
+
+    pub fn go_on(
+        &mut self,
+        station: &mut DnsStation,
+        now: SimTime,
+        out: &mut Outbox<ResolverOutput>,
+    ) {
+        if self.due.take_if(|due| *due <= now).is_none() || !station.config.profile.register {
+            return;
+        }
+        let Some(name) = station.name.as_ref().and_then(|name| name.under(station.domain()?))
+        else {
+            return;
+        };
+        match station.config.profile.retries.next(self.sent, station.servers().len()) {
+            Some((whom, wait)) => {
+                let id = if self.sent == 0 { station.new_id() } else { self.id };
+                let body = DnsBody::Update(station.addresses.clone(), TTL);
+                send_to(&station.servers()[whom], &DnsMessage { id, name, body }, out);
+                *self = DynamicUpdate { due: Some(now + wait), id, sent: self.sent + 1 };
+            }
+            None if self.sent > 0 => *self = DynamicUpdate::at(now + RETRY),
+            None => {}
+        }
+    }
+
+    pub fn answered(&mut self, id: u16, status: DnsStatus, now: SimTime) {
+        if self.sent > 0 && id == self.id && status != DnsStatus::Failed {
+            *self = DynamicUpdate::at(now + REFRESH);
+        }
+    }
+}

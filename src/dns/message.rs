@@ -1,0 +1,256 @@
+//! The messages that the machines exchange, over the codec of `hickory-proto`. LLMNR and mDNS have the same form.
+
+use super::name::{CONTROLLERS, DnsName};
+use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::rdata::{A, CNAME, SOA, SRV};
+use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
+use std::net::Ipv4Addr;
+
+/// What service records of domain controllers point at.
+const LDAP_PORT: u16 = 389;
+
+/// A message about one name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DnsMessage {
+    /// The same in a request and its response.
+    pub id: u16,
+    /// The name; of the response to an update, its zone.
+    pub name: DnsName,
+    /// What is said of it.
+    pub body: DnsBody,
+}
+
+/// What a message says.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum DnsBody {
+    /// Where is it? A question for A records, or for the SRV records of domain controllers.
+    Query,
+    /// The response.
+    Answer(DnsAnswer),
+    /// These addresses take the place of those it has, with this time to live in seconds (RFC 2136 2.5).
+    Update(Vec<Ipv4Addr>, u32),
+    /// The response.
+    Updated(DnsStatus),
+}
+
+/// How a request came out (RFC 1035 4.1.1).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum DnsStatus {
+    /// NOERROR.
+    Done,
+    /// NXDOMAIN.
+    NoSuchName,
+    /// REFUSED.
+    Refused,
+    /// SERVFAIL, and every other error.
+    Failed,
+}
+
+/// What is known of a name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DnsAnswer {
+    /// Whether anything is.
+    pub status: DnsStatus,
+    /// The names that it leads to, one after the other.
+    pub aliases: Vec<DnsName>,
+    /// The addresses of the last.
+    pub addresses: Vec<Ipv4Addr>,
+    /// Seconds for which the answer may be kept, a negative one too (RFC 2308 5).
+    pub ttl: u32,
+}
+
+impl DnsAnswer {
+    /// The name has these addresses; without any, there is no such name.
+    pub fn of(addresses: Vec<Ipv4Addr>, ttl: u32) -> DnsAnswer {
+        let status = if addresses.is_empty() { DnsStatus::NoSuchName } else { DnsStatus::Done };
+        DnsAnswer { status, aliases: Vec::new(), addresses, ttl }
+    }
+
+    /// The server could not find out.
+    pub fn failed() -> DnsAnswer {
+        DnsAnswer { status: DnsStatus::Failed, ..DnsAnswer::of(Vec::new(), 0) }
+    }
+
+    /// Whether it settles the question, so that no other server is asked.
+    pub fn is_final(&self) -> bool {
+        matches!(self.status, DnsStatus::Done | DnsStatus::NoSuchName)
+    }
+}
+
+impl DnsMessage {
+    /// Its bytes. `on_link`: for LLMNR and mDNS, where the bits of recursion mean something else or nothing.
+    pub fn encode(&self, on_link: bool) -> Vec<u8> {
+        let (name, zone) =
+            (on_wire(&self.name), self.name.parent().as_ref().map_or_else(Name::root, on_wire));
+        let is_service = self.name.as_str().starts_with(CONTROLLERS);
+        let asked =
+            Query::query(name.clone(), if is_service { RecordType::SRV } else { RecordType::A });
+        let (status, opcode, question) = match &self.body {
+            DnsBody::Query => (None, OpCode::Query, asked),
+            DnsBody::Answer(answer) => (Some(answer.status), OpCode::Query, asked),
+            DnsBody::Update(..) => {
+                (None, OpCode::Update, Query::query(zone.clone(), RecordType::SOA))
+            }
+            DnsBody::Updated(status) => {
+                (Some(*status), OpCode::Update, Query::query(name.clone(), RecordType::SOA))
+            }
+        };
+        let mut message = Message::new(
+            self.id,
+            status.map_or(MessageType::Query, |_| MessageType::Response),
+            opcode,
+        );
+        message.queries.push(question);
+        message.metadata.recursion_desired = !on_link && opcode == OpCode::Query;
+        message.metadata.recursion_available =
+            message.metadata.recursion_desired && status.is_some();
+        message.metadata.response_code = match status {
+            None | Some(DnsStatus::Done) => ResponseCode::NoError,
+            Some(DnsStatus::NoSuchName) => ResponseCode::NXDomain,
+            Some(DnsStatus::Refused) => ResponseCode::Refused,
+            Some(DnsStatus::Failed) => ResponseCode::ServFail,
+        };
+        match &self.body {
+            DnsBody::Answer(answer) => add_answer(&mut message, name, zone, answer, is_service),
+            DnsBody::Update(addresses, ttl) => {
+                let mut delete = Record::update0(name.clone(), 0, RecordType::A);
+                delete.dns_class = DNSClass::ANY;
+                message.authorities.push(delete);
+                message.authorities.extend(a_records(&name, addresses, *ttl));
+            }
+            DnsBody::Query | DnsBody::Updated(_) => {}
+        }
+        message.to_vec().expect("names are valid, and the codec cuts what is too long")
+    }
+
+    /// Reads a message; `None` for what is damaged, or none of those above.
+    pub fn decode(bytes: &[u8]) -> Option<DnsMessage> {
+        let message = Message::from_vec(bytes).ok()?;
+        let question = message.queries.first()?;
+        let address = |record: &Record| {
+            if let RData::A(A(address)) = record.data { Some(address) } else { None }
+        };
+        let addresses = message.all_sections().filter_map(address).collect();
+        let status = match message.response_code {
+            ResponseCode::NoError => DnsStatus::Done,
+            ResponseCode::NXDomain => DnsStatus::NoSuchName,
+            ResponseCode::Refused => DnsStatus::Refused,
+            _ => DnsStatus::Failed,
+        };
+        let (name, body) = match (message.op_code, message.message_type, question.query_type) {
+            (OpCode::Query, MessageType::Query, RecordType::A | RecordType::SRV) => {
+                (&question.name, DnsBody::Query)
+            }
+            (OpCode::Query, MessageType::Response, RecordType::A | RecordType::SRV) => {
+                let aliases = message.answers.iter().filter_map(|record| match &record.data {
+                    RData::CNAME(CNAME(target)) | RData::SRV(SRV { target, .. }) => {
+                        off_wire(target)
+                    }
+                    _ => None,
+                });
+                let ttl = message.all_sections().map(|record| record.ttl).min().unwrap_or(0);
+                (
+                    &question.name,
+                    DnsBody::Answer(DnsAnswer {
+                        status,
+                        aliases: aliases.collect(),
+                        addresses,
+                        ttl,
+                    }),
+                )
+            }
+            (OpCode::Update, MessageType::Query, _) => {
+                let last = message.authorities.last()?;
+                (&last.name, DnsBody::Update(addresses, last.ttl))
+            }
+            (OpCode::Update, MessageType::Response, _) => {
+                (&question.name, DnsBody::Updated(status))
+            }
+            _ => return None,
+        };
+        Some(DnsMessage { id: message.id, name: off_wire(name)?, body })
+    }
+}
+
+fn add_answer(
+    message: &mut Message,
+    mut name: Name,
+    zone: Name,
+    answer: &DnsAnswer,
+    is_service: bool,
+) {
+    for target in answer.aliases.iter().map(on_wire) {
+        let data = match is_service && message.answers.is_empty() {
+            true => RData::SRV(SRV::new(0, 0, LDAP_PORT, target.clone())),
+            false => RData::CNAME(CNAME(target.clone())),
+        };
+        message.answers.push(Record::from_rdata(
+            std::mem::replace(&mut name, target),
+            answer.ttl,
+            data,
+        ));
+    }
+    let section = if is_service { &mut message.additionals } else { &mut message.answers };
+    section.extend(a_records(&name, &answer.addresses, answer.ttl));
+    if answer.status == DnsStatus::NoSuchName {
+        // Only its time to live says anything here.
+        let start = SOA::new(zone.clone(), zone.clone(), 1, 0, 0, 0, answer.ttl);
+        message.authorities.push(Record::from_rdata(zone, answer.ttl, RData::SOA(start)));
+    }
+}
+
+fn a_records(name: &Name, addresses: &[Ipv4Addr], ttl: u32) -> impl Iterator<Item = Record> {
+    addresses
+        .iter()
+        .map(move |&address| Record::from_rdata(name.clone(), ttl, RData::A(A(address))))
+}
+
+fn on_wire(name: &DnsName) -> Name {
+    Name::from_labels(name.as_str().split('.').map(str::as_bytes))
+        .expect("the lengths were checked")
+}
+
+fn off_wire(name: &Name) -> Option<DnsName> {
+    str::from_utf8(&Vec::from_iter(name.iter()).join(&b'.')).ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn about(name: &str, body: DnsBody) -> DnsMessage {
+        DnsMessage { id: 0x1234, name: name.parse().unwrap(), body }
+    }
+
+    #[test]
+    fn a_query_has_the_bytes_of_rfc_1035() {
+        let bytes = b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x03erp\x04corp\0\0\x01\0\x01";
+        assert_eq!(about("ERP.corp", DnsBody::Query).encode(false), bytes);
+        assert_eq!(about("erp", DnsBody::Query).encode(true)[2], 0, "LLMNR's bit T");
+    }
+
+    #[test]
+    fn what_is_written_is_read_again_and_no_part_of_it() {
+        let addresses = vec![Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
+        let found = DnsAnswer {
+            aliases: vec!["b.other".parse().unwrap()],
+            ..DnsAnswer::of(addresses.clone(), 60)
+        };
+        let answers =
+            [found, DnsAnswer::of(Vec::new(), 900), DnsAnswer::failed()].map(DnsBody::Answer);
+        let others = [
+            DnsBody::Query,
+            DnsBody::Update(addresses, 1200),
+            DnsBody::Updated(DnsStatus::Refused),
+        ];
+        for body in answers.into_iter().chain(others) {
+            for name in ["short", "müller_2.corp", "_ldap._tcp.dc._msdcs.corp", &"x.".repeat(127)]
+            {
+                let message = about(name, body.clone());
+                let bytes = message.encode(false);
+                assert_eq!(DnsMessage::decode(&bytes), Some(message));
+                assert!((0..bytes.len()).all(|end| DnsMessage::decode(&bytes[..end]).is_none()));
+            }
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Domain names (RFC 1035 2.3.4).
+
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+const LABEL_MAX: usize = 63;
+const NAME_MAX: usize = 253;
+
+/// Below a domain, where its controllers are listed (MS-ADTS 6.3.2.3).
+pub(super) const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
+
+/// A name of one label or more, in small letters and without the final dot.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct DnsName(Arc<str>);
+
+/// Why a text is no domain name.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("`{0}` is no DNS name: {1}")]
+pub struct BadDnsName(String, &'static str);
+
+impl FromStr for DnsName {
+    type Err = BadDnsName;
+
+    /// Takes what Microsoft's servers take: beyond RFC 1123 also underscores and letters of any language.
+    fn from_str(text: &str) -> Result<DnsName, BadDnsName> {
+        let name = text.strip_suffix('.').unwrap_or(text).to_lowercase();
+        let why = if name.len() > NAME_MAX {
+            "it is longer than 253 bytes"
+        } else if !name.split('.').all(|label| (1..=LABEL_MAX).contains(&label.len())) {
+            "each part between dots has 1 to 63 bytes"
+        } else if !name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) {
+            "it may have letters, digits, hyphens and underscores"
+        } else {
+            return Ok(DnsName(name.into()));
+        };
+        Err(BadDnsName(text.into(), why))
+    }
+}
+
+impl DnsName {
+    /// As it is written.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Its first label.
+    pub fn label(&self) -> DnsName {
+        self.0.split_once('.').map_or_else(|| self.clone(), |(first, _)| DnsName(first.into()))
+    }
+
+    /// What follows its first label.
+    pub fn parent(&self) -> Option<DnsName> {
+        self.0.split_once('.').map(|(_, rest)| DnsName(rest.into()))
+    }
+
+    /// Whether it is a single label.
+    pub fn is_short(&self) -> bool {
+        !self.0.contains('.')
+    }
+
+    /// With a suffix behind it, unless that makes it too long.
+    pub fn under(&self, suffix: &DnsName) -> Option<DnsName> {
+        (self.0.len() + suffix.0.len() < NAME_MAX)
+            .then(|| DnsName([&*self.0, &suffix.0].join(".").into()))
+    }
+
+    /// Whether it is a zone's own name, or one below it.
+    pub fn is_in(&self, zone: &DnsName) -> bool {
+        self.0.strip_suffix(&*zone.0).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+    }
+}
+
+impl fmt::Display for DnsName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_zone_ends_at_a_dot() {
+        let name = |text: &str| text.parse::<DnsName>().unwrap();
+        assert!(name("Files.Corp.Example.").is_in(&name("corp.example")));
+        assert!(!name("files.megacorp.example").is_in(&name("corp.example")));
+        for bad in ["", "a..b", "KASSE 2", &"x".repeat(64), &"x.".repeat(128)] {
+            assert!(bad.parse::<DnsName>().is_err(), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! Updates on their way to the other servers of a zone. Active Directory's own replication is not simulated:
+//! each update is passed on as it came, one at a time, until it is confirmed.
+
+use crate::base::{SimDuration, SimTime};
+use crate::dns::{DnsBody, DnsMessage, DnsName};
+use std::collections::BTreeMap;
+
+/// Chosen: the delay of a change notification within a site.
+const RETRY: SimDuration = SimDuration::from_secs(15);
+
+/// What one other server has not confirmed.
+#[derive(Default, Debug)]
+pub(super) struct ReplicaBacklog {
+    waiting: BTreeMap<DnsName, DnsBody>,
+    sent: Option<(DnsMessage, SimTime)>,
+}
+
+impl ReplicaBacklog {
+    pub fn add(&mut self, name: &DnsName, update: &DnsBody) {
+        self.waiting.insert(name.clone(), update.clone());
+    }
+
+    pub fn confirmed(&mut self, id: u16) {
+        self.sent.take_if(|(message, _)| message.id == id);
+    }
+
+    /// What is to be sent now.
+    pub fn next(&mut self, last_id: &mut u16, now: SimTime) -> Option<&DnsMessage> {
+        if self.sent.is_none() {
+            let (name, body) = self.waiting.pop_first()?;
+            *last_id = last_id.wrapping_add(1);
+            self.sent = Some((DnsMessage { id: *last_id, name, body }, now));
+        }
+        let (message, due) = self.sent.as_mut().filter(|(_, due)| *due <= now)?;
+        *due = now + RETRY;
+        Some(message)
+    }
+
+    pub fn due(&self) -> Option<SimTime> {
+        self.sent.as_ref().map(|(_, due)| *due)
+    }
+}
