@@ -52,7 +52,7 @@ pub(super) struct SweepArguments {
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
     /// Only the I-th of N equal parts; `winstorm chart` puts the folders of all parts together.
-    #[arg(long, value_name = "I/N")]
+    #[arg(long, value_name = "I/N", requires = "out")]
     shard: Option<String>,
     #[arg(long, value_name = "NAME", help = DRAWN)]
     measure: Vec<String>,
@@ -61,8 +61,9 @@ pub(super) struct SweepArguments {
     #[arg(long)]
     exit_zero: bool,
     /// The folder for tables, report and charts. After an interruption the same command goes on where it was.
+    /// Default: `out/` and the name of the file.
     #[arg(long, value_name = "DIR")]
-    out: PathBuf,
+    out: Option<PathBuf>,
     /// What to print.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
@@ -119,8 +120,10 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         threads: jobs,
         stopped: &stopped,
     };
-    apart_from(&arguments.out, &plan.plan.files)?;
-    let folder = Folder::open(&arguments.out).map_err(|e| unwritten(&e))?;
+    let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
+    let out = arguments.out.clone().unwrap_or_else(named);
+    apart_from(&out, &plan.plan.files)?;
+    let folder = Folder::open(&out).map_err(|e| unwritten(&e))?;
     let mut begun = begin_sweep(&plan, &options).map_err(broken)?;
     let mut rows = Rows::go_on(&folder, &mut begun)?;
     let template = match budget {
@@ -150,7 +153,7 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         eprintln!("the budget is spent after seed {}", swept.seeds.end());
     }
     tell_of_twins(&swept);
-    let again = || report::sweep_command(&swept, shard, &arguments.measure, &arguments.out);
+    let again = || report::sweep_command(&swept, shard, &arguments.measure, &out);
     let extras = Extras {
         wall_s: Some(started.elapsed().as_secs_f64()),
         completing: (swept.missing() > 0).then(again).into_iter().collect(),

@@ -1,13 +1,14 @@
 //! Measuring a run: happenings go in, measures and charts come out. The world is not at hand here.
 
 use super::damage::{Damages, labels};
+use super::impact::ImpactWatch;
 use crate::base::{SimDuration, SimTime};
-use crate::measure::lookups::{Lookup, LookupResult, Lookups};
+use crate::measure::lookups::{LookupResult, Lookups};
 use crate::measure::losses::Losses;
-use crate::measure::{Heading, Readings, Watcher, catalogue, faults, network};
+use crate::measure::{Heading, Readings, Watcher, catalogue, faults, impact, network};
 use crate::net::MediumCounters;
 use crate::protocols::protocols;
-use crate::scenario::{Occurrence, Plan};
+use crate::scenario::{Ended, Occurrence, Plan};
 use crate::sim::{Happening, LogEntry, What};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ pub(super) struct Measuring {
     plan: Arc<Plan>,
     lookups: Lookups,
     losses: Losses,
+    impact: Option<ImpactWatch>,
     pub(super) damage: Damages,
     /// Whether each host is on; `None` if it never was.
     pub(super) on: Vec<Option<bool>>,
@@ -34,6 +36,7 @@ impl Measuring {
         Measuring {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
             losses: Losses::default(),
+            impact: ImpactWatch::new(&plan),
             damage: Damages::of(occurrences),
             on: vec![None; plan.hosts.len()],
             logged: BTreeMap::new(),
@@ -63,7 +66,11 @@ impl Measuring {
         self.watchers.iter_mut().filter_map(|watcher| watcher.happened(happening)).for_each(note);
     }
 
-    pub(super) fn looked_up(&mut self, lookup: &Lookup) {
+    pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
+        let lookup = &ended.lookup;
+        if let Some(impact) = &mut self.impact {
+            impact.looked_up(&self.plan, ended);
+        }
         self.losses.looked_up(lookup, SLOW_AFTER);
         self.damage.answered(lookup.started, lookup.answer);
         if let Some(outage) = self.lookups.record(lookup) {
@@ -81,7 +88,17 @@ impl Measuring {
         for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
             self.damage.outage(outage);
         }
-        let mut out = Readings::default();
+        let mut out = Readings {
+            impact: self.impact.take().map(|it| it.end(&self.plan)),
+            ..Readings::default()
+        };
+        if let Some(it) = out.impact.as_ref().filter(|it| it.lookups > 0) {
+            let hosts = [
+                impact::CUT_OFF.count(&[], it.cut_off as f64),
+                impact::SLOWED.count(&[], it.slowed as f64),
+            ];
+            out.under(Heading::Names).extend(hosts);
+        }
         if self.plan.has_lookups() {
             self.lookups.measures(out.under(Heading::Names));
         }

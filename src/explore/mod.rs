@@ -9,6 +9,7 @@ mod each_entry;
 mod exports;
 mod faults;
 mod fingerprint;
+mod impact;
 mod inquest;
 mod judge;
 mod lanes;

@@ -202,7 +202,7 @@ fn run_observed<O: Observer>(
     watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);
     let occurrences = &director.occurrences;
-    let Readings { measures, labels, mut series, histograms } =
+    let Readings { measures, labels, mut series, histograms, impact } =
         watch.measuring.end(end, occurrences, &world.net.totals());
     let measures: Vec<_> = measures
         .into_values()
@@ -239,6 +239,7 @@ fn run_observed<O: Observer>(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
+        impact,
         why: None,
         lanes: watch.lanes.finish(),
         excerpts: Vec::new(),

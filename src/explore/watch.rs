@@ -136,7 +136,7 @@ impl Audience for Hearing<'_> {
     }
 
     fn looked_up(&mut self, ended: &Ended<'_>) {
-        self.measuring.looked_up(&ended.lookup);
+        self.measuring.looked_up(ended);
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || lookup_in_words(ended));
         self.probes.looked_up(ended);
         self.judge.looked_up(ended);

@@ -6,7 +6,8 @@ use crate::protocols::{Protocol, protocols};
 use crate::sim::{LOST_DELAYED_WRITE, LogEntry};
 
 /// Those that belong to no protocol.
-static LISTS: [(Heading, &[&Definition]); 5] = [
+static LISTS: [(Heading, &[&Definition]); 6] = [
+    (Heading::Names, super::impact::MEASURES),
     (Heading::Names, super::lookups::MEASURES),
     (Heading::Names, super::losses::MEASURES),
     (Heading::Names, super::convergence::MEASURES),
@@ -23,7 +24,8 @@ pub fn all() -> impl Iterator<Item = &'static Definition> {
 }
 
 /// The ranks of those that belong to no protocol, by the beginning of their names.
-static RANKS: [(&str, Rank); 9] = [
+static RANKS: [(&str, Rank); 10] = [
+    ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),
     ("fault.", Rank::First(20)),
     ("lookup.", Rank::First(40)),

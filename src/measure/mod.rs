@@ -7,6 +7,7 @@ pub mod distribution;
 pub mod failures;
 pub mod faults;
 pub mod figures;
+pub mod impact;
 mod incident;
 mod inquest;
 pub mod lookups;

@@ -1,5 +1,6 @@
 //! What a run leaves behind: plain data for the summary, the charts and the exports.
 
+use super::impact::Impact;
 use super::picture::{Excerpt, TimeLane};
 use crate::base::{SimDuration, SimTime};
 use serde::{Deserialize, Serialize};
@@ -52,6 +53,8 @@ pub struct RunResult {
     pub lanes: Vec<TimeLane>,
     /// Stretches of it in words, likewise.
     pub excerpts: Vec<Excerpt>,
+    /// What has come of a change, if the scenario asks.
+    pub impact: Option<Impact>,
     /// What its swarm came to, if it is one.
     pub swarm: Option<SwarmResult>,
     /// What led to its first failure, if somebody has asked.
@@ -357,6 +360,16 @@ impl ExpectationResult {
 }
 
 impl RunResult {
+    /// Its impact, as that of one setting without a name.
+    pub fn impacts(&self) -> Vec<(String, Impact)> {
+        self.impact.iter().map(|impact| (String::new(), impact.clone())).collect()
+    }
+
+    /// See [`Sweep::only_asks`](super::sweep::Sweep::only_asks).
+    pub fn only_asks(&self) -> bool {
+        self.impact.is_some() && self.expectations.is_empty()
+    }
+
     /// The failure that came first in time; of two at once the rule, which says more.
     pub fn first_failure(&self) -> Option<&ExpectationResult> {
         let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);

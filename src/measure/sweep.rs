@@ -6,6 +6,7 @@
 
 use super::catalogue;
 use super::definition::Definition;
+use super::impact::Impact;
 use super::result::{FaultSpan, RunResult, Verdict};
 use super::sampled::Sampled;
 use crate::base::SimDuration;
@@ -102,6 +103,8 @@ pub struct Row {
     pub figures: Vec<(u32, Figures)>,
     /// Values over time, of the first seeds only.
     pub lines: Vec<Sampled>,
+    /// What has come of a change, if the scenario asks.
+    pub impact: Option<Impact>,
 }
 
 /// A measure of one run.
@@ -191,11 +194,12 @@ impl Sweep {
             open: Vec::new(),
             figures: Vec::new(),
             lines: Vec::new(),
+            impact: None,
         };
         match finished {
             Finished::Panicked(message) => row.failures.push((None, message)),
             Finished::Result(result, lines) => {
-                row.verdict = result.verdict();
+                (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
                 self.combinations[combination].faults.add(&result.faults);
                 let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
@@ -313,6 +317,23 @@ impl Sweep {
         let from = self.rows.partition_point(|r| (r.combination as usize) < combination);
         let until = self.rows.partition_point(|r| r.combination as usize <= combination);
         &self.rows[from..until]
+    }
+
+    /// The settings that ask for the impact of a change, by name, each with that of all its runs.
+    pub fn impacts(&self) -> Vec<(String, Impact)> {
+        let of = |(c, combination): (usize, &Combination)| {
+            let impact =
+                Impact::of_all(self.rows_of(c).iter().filter_map(|row| row.impact.as_ref()))?;
+            Some((combination.label(&self.axes), impact))
+        };
+        self.combinations.iter().enumerate().filter_map(of).collect()
+    }
+
+    /// Whether it only asks what breaks. Its runs pass whatever does, which would mislead as a verdict.
+    pub fn only_asks(&self) -> bool {
+        self.expectations.is_empty()
+            && self.outcome() == Verdict::Pass
+            && self.rows.iter().any(|row| row.impact.is_some())
     }
 
     /// Fail if a run failed; not judged if none did, but one of the expectations was judged in none of its

@@ -67,6 +67,8 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// What they draw as distributions.
     pub histograms: Vec<Histogram>,
+    /// What has come of a change.
+    pub impact: Option<super::impact::Impact>,
 }
 
 impl Readings {

@@ -2,7 +2,7 @@
 
 use super::Chart;
 use super::format::{escape, grouped};
-use super::summary::{verdict_key, verdict_word};
+use super::summary::{DONE, verdict_key, verdict_word};
 use crate::measure::Verdict;
 use crate::measure::definition::slug;
 use std::fmt::Display;
@@ -19,8 +19,17 @@ pub(super) struct Html {
 
 impl Html {
     /// Its top: the verdict, what was run, and what is missing of that.
-    pub fn begin(verdict: Verdict, title: &str, facts: &str, missing: Option<String>) -> Html {
-        let (class, verdict, title) = (verdict_key(verdict), verdict_word(verdict), escape(title));
+    pub fn begin(
+        verdict: Option<Verdict>,
+        title: &str,
+        facts: &str,
+        missing: Option<String>,
+    ) -> Html {
+        let (class, verdict, title) = (
+            verdict.map_or("soft", verdict_key),
+            verdict.map_or(DONE, verdict_word),
+            escape(title),
+        );
         let body = format!(
             "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\

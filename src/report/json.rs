@@ -5,6 +5,7 @@
 //! measured is `null`. `faults`, `timeline`, `notes`, `why` and `swarm` are there
 //! only if there were any.
 
+use super::impact::{self, ImpactLine};
 use super::timeline::{TimelineEntry, entries};
 use crate::measure::{
     ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, SwarmResult,
@@ -38,6 +39,9 @@ struct RunSummary<'a> {
     why: Vec<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     swarm: Option<&'a SwarmResult>,
+    /// Who cannot reach what, if the scenario asks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    impact: Option<Vec<ImpactLine>>,
 }
 
 /// A fault as it happened; `hit` are the hosts in words.
@@ -104,6 +108,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         measures: InOrder(result.measures.iter().map(|m| (m.name.clone(), m)).collect()),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
+        impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),

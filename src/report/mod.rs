@@ -11,6 +11,7 @@ mod draw;
 mod folder;
 mod format;
 mod html;
+mod impact;
 mod inquest;
 mod json;
 mod output;

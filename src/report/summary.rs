@@ -27,6 +27,9 @@ const FAULTS_MAX: usize = 12;
 /// More steps than this are in the files.
 const STEPS_MAX: usize = 16;
 
+/// In place of a verdict, where a scenario only asks what breaks.
+pub(super) const DONE: &str = "DONE";
+
 /// How the text may look.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Style {
@@ -98,6 +101,7 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     faults(&mut out, result, style);
     steps(&mut out, result, style);
     numbers(&mut out, result, style);
+    super::impact::text(&mut out, &result.impacts(), style);
     out.push('\n');
     files(&mut out, &extras.files, style);
     if let Some(why) = &result.why {
@@ -132,12 +136,12 @@ fn headline(result: &RunResult, extras: &Extras, style: Style) -> String {
         format!("digest {:016x}", result.digest),
     ];
     let title = one_line(title_of(result));
-    let word = verdict_word(verdict);
-    let mut line = format!(
-        "{}  {}",
-        style.paint(verdict_paint(verdict), word),
-        style.paint(Paint::Strong, &title)
-    );
+    let (paint, word) = if result.only_asks() {
+        (Paint::Strong, DONE)
+    } else {
+        (verdict_paint(verdict), verdict_word(verdict))
+    };
+    let mut line = format!("{}  {}", style.paint(paint, word), style.paint(Paint::Strong, &title));
     let mut used = columns(word) + 2 + columns(&title);
     for fact in facts {
         let wide = columns(&fact) + 3;

@@ -31,10 +31,16 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     let facts = format!(
         "{scenario} · seed {seed} · {time} simulated{begins} · {events} · digest {digest:016x}"
     );
-    let mut page = Html::begin(result.verdict(), title_of(result), &facts, missing(result));
+    let mut page = Html::begin(
+        Some(result.verdict()).filter(|_| !result.only_asks()),
+        title_of(result),
+        &facts,
+        missing(result),
+    );
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.in_words()));
     result.why.iter().for_each(|why| cause(&mut page, why));
     page.links_here();
+    super::impact::section(&mut page, &result.impacts());
     expectations(&mut page, result);
     if let Some(plan) = plan {
         about(&mut page, plan);

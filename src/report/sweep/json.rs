@@ -8,6 +8,7 @@ use crate::base::{SimDuration, SimTime};
 use crate::measure::definition::Better;
 use crate::measure::sweep::{Combination, Faults, Sweep};
 use crate::measure::{FaultSpan, Verdict};
+use crate::report::impact::{self, ImpactLine};
 use crate::report::json::{InOrder, compact, indented};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,9 @@ struct SweepSummary<'a> {
     never_judged: Vec<Open<'a>>,
     /// What is counted or expected, with in how many runs it happened or held.
     reached: Vec<Reached>,
+    /// Who cannot reach what, if the scenario asks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    impact: Option<Vec<ImpactLine>>,
     /// By name, each with a list of figures by combination.
     measures: InOrder<SubjectJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -176,6 +180,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         never_judged: open.collect(),
         reached: reached(sweep),
         measures: InOrder(subjects(sweep).into_iter().map(|s| figures(sweep, s)).collect()),
+        impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
         wall_s,
     }
 }

@@ -50,6 +50,7 @@ pub fn sweep_files(
         ("series.csv".to_string(), tables::series_csv(sweep).into_bytes()),
         ("runs.parquet".to_string(), super::parquet::runs_parquet(sweep)),
     ];
+    files.extend(tables::impact_files(sweep));
     files.extend(charts.iter().flat_map(Chart::files));
     files
 }

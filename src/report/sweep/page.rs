@@ -20,12 +20,20 @@ const FAILED_MAX: usize = 200;
 
 /// The page. `charts` are drawn into it; `completing` are the commands that make what is missing.
 pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
-    let mut page = Html::begin(sweep.outcome(), &sweep.title, &facts(sweep), missing(sweep));
+    let mut page = Html::begin(
+        Some(sweep.outcome()).filter(|_| !sweep.only_asks()),
+        &sweep.title,
+        &facts(sweep),
+        missing(sweep),
+    );
     if sweep.missing() > 0 && !completing.is_empty() {
         page.lines(&completing.join("\n"));
     }
+    crate::report::impact::section(&mut page, &sweep.impacts());
     settings(&mut page, sweep);
-    failures(&mut page, sweep);
+    if !sweep.only_asks() {
+        failures(&mut page, sweep);
+    }
     side_by_side(&mut page, sweep);
     heat_maps(&mut page, sweep);
     far_out(&mut page, sweep);

@@ -6,6 +6,7 @@
 
 use super::json::{KeptFault, SweepHeader};
 use super::tables::{packed, unpacked};
+use crate::measure::impact::Impact;
 use crate::measure::sampled::Sampled;
 use crate::measure::sweep::{Figures, Row, Sweep};
 use crate::measure::{FaultSpan, Verdict};
@@ -33,6 +34,8 @@ struct RowJson {
     faults: Vec<KeptFault>,
     /// Chart, line, unit, from when until when in seconds, and values.
     series: Vec<(String, String, String, f64, f64, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    impact: Option<Impact>,
 }
 
 /// Writes down the rows of one sweep.
@@ -67,6 +70,7 @@ impl RowWriter {
             judged: row.judged.clone(),
             failures: row.failures.clone(),
             open: row.open.clone(),
+            impact: row.impact.clone(),
             figures: row.figures.iter().map(figures).collect(),
             faults: faults.iter().map(KeptFault::of).collect(),
             series: row.lines.iter().map(series).collect(),
@@ -140,6 +144,7 @@ fn read(line: &str, sweep: &Sweep) -> Option<ReadRow> {
         judged: line.judged,
         failures: line.failures,
         open: line.open,
+        impact: line.impact,
         figures: figures.collect(),
         lines: series.collect::<Option<_>>()?,
     };

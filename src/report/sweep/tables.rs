@@ -13,7 +13,7 @@ use crate::measure::sweep::{
     Combination, Faults, Figures, Finished, PROGRAM, Row, Sweep, VERSION, distinct,
 };
 use crate::measure::{ExpectationResult, Measure, RunResult, Verdict};
-use crate::report::json::indented;
+use crate::report::json::{compact, indented};
 use crate::report::summary::verdict_key;
 use serde::Deserialize;
 use serde_json::Value;
@@ -29,6 +29,8 @@ pub struct ReadError {
     /// What is wrong with it.
     pub why: String,
 }
+
+const IMPACT_BY_RUN: &str = "impact-by-run.csv";
 
 /// The six figures of a distribution, as columns are called.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
@@ -170,12 +172,32 @@ pub fn series_csv(sweep: &Sweep) -> String {
 }
 
 /// What a run's folder needs beyond its summary to be compared: what it was, and its series.
-pub fn run_files(result: &RunResult) -> [(String, Vec<u8>); 2] {
+pub fn run_files(result: &RunResult) -> Vec<(String, Vec<u8>)> {
     let sweep = whole_run(result);
     [
         ("run.json".to_string(), indented(&SweepHeader::of(&sweep)).into_bytes()),
         ("series.csv".to_string(), series_csv(&sweep).into_bytes()),
     ]
+    .into_iter()
+    .chain(impact_files(&sweep))
+    .collect()
+}
+
+/// Of a scenario that asks what breaks: `impact.csv` for people, and what each run saw, to be read again.
+pub fn impact_files(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
+    let (all, mut table, mut runs) = (sweep.impacts(), String::new(), String::new());
+    if all.is_empty() {
+        return Vec::new();
+    }
+    crate::report::impact::cells(&all).into_iter().for_each(|cells| csv::row(&mut table, cells));
+    csv::row(&mut runs, ["combination", "seed", "impact"]);
+    for row in &sweep.rows {
+        csv::row(
+            &mut runs,
+            [(row.combination + 1).to_string(), row.seed.to_string(), compact(&row.impact)],
+        );
+    }
+    vec![("impact.csv".into(), table.into_bytes()), (IMPACT_BY_RUN.into(), runs.into_bytes())]
 }
 
 /// A run as the sweep of its seed.
@@ -307,6 +329,12 @@ pub fn read_sweep(
         add("failures.csv", "failure", add_failure)?;
     }
     add("series.csv", "series", add_series)?;
+    if json["impact"].is_array() {
+        add(IMPACT_BY_RUN, "impact", |sweep, row, cells| {
+            sweep.rows[row].impact = serde_json::from_str(cells.get(2)?).ok()?;
+            Some(())
+        })?;
+    }
     sweep.finish();
     Ok(sweep)
 }
@@ -363,6 +391,7 @@ fn read_runs(sweep: &mut Sweep, table: &[Vec<String>]) -> Result<RowIndex, ReadE
                     open: Vec::new(),
                     figures: read_figures(cells, &measures)?,
                     lines: Vec::new(),
+                    impact: None,
                 };
                 ((id as usize) < sweep.combinations.len()).then_some(row)
             })

@@ -8,7 +8,7 @@ use super::{again, losses, missing, reach, why};
 use crate::measure::sweep::{PROGRAM, Sweep};
 use crate::report::format::{duration, grouped, seconds_per, so_many, value};
 use crate::report::summary::{
-    Extras, Paint, Style, WIDTH_MIN, columns, files, hanging, heading, more, one_line,
+    DONE, Extras, Paint, Style, WIDTH_MIN, columns, files, hanging, heading, more, one_line,
     verdict_paint, verdict_word, wrap,
 };
 
@@ -31,7 +31,11 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
     let verdict = sweep.outcome();
-    let word = style.paint(verdict_paint(verdict), verdict_word(verdict));
+    let word = if sweep.only_asks() {
+        DONE.into()
+    } else {
+        style.paint(verdict_paint(verdict), verdict_word(verdict))
+    };
     let title = style.paint(Paint::Strong, &one_line(&sweep.title));
     out.push_str(&format!("{word}  {title}\n"));
     let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
@@ -43,12 +47,19 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     for line in &extras.completing {
         out.push_str(&format!("      {line}\n"));
     }
-    settings(&mut out, sweep, style);
+    if !sweep.only_asks() {
+        settings(&mut out, sweep, style);
+    }
     failures(&mut out, sweep, style);
     never_judged(&mut out, sweep, style);
-    compared(&mut out, sweep, style);
-    measures(&mut out, sweep, style);
-    reached(&mut out, sweep, style);
+    let impacts = sweep.impacts();
+    // Who asks what breaks finds the measures on the page.
+    if impacts.is_empty() {
+        compared(&mut out, sweep, style);
+        measures(&mut out, sweep, style);
+        reached(&mut out, sweep, style);
+    }
+    crate::report::impact::text(&mut out, &impacts, style);
     if !extras.files.is_empty() {
         out.push('\n');
     }

@@ -1,0 +1,184 @@
+//! Follows look-ups across a change, for [`Impact`].
+
+use crate::base::SimTime;
+use crate::measure::impact::{Harm, HarmDone, Impact, LookupSpell, NOTICED_NS, NameNeed};
+use crate::measure::lookups::{JUDGED, LookupResult};
+use crate::scenario::{Ended, GroupRef, HostRef, NamesWanted, Plan};
+use crate::wire::NetbiosName;
+use crate::wire::name_calls::LookupWay;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// Of more hosts than this only the entry is named.
+const NAMED_MAX: usize = 3;
+
+pub(super) struct ImpactWatch {
+    since: SimTime,
+    needs: BTreeMap<(GroupRef, NetbiosName), FollowedNeed>,
+}
+
+#[derive(Default)]
+struct FollowedNeed {
+    before: LookupSpell,
+    after: LookupSpell,
+    /// Where the name had led before the change.
+    led_to: BTreeSet<Ipv4Addr>,
+    harmed: BTreeMap<HostRef, HostHarm>,
+    /// When a host that had missed the name last found it again.
+    healed: SimTime,
+}
+
+#[derive(Copy, Clone)]
+struct HostHarm {
+    harm: Harm,
+    first: SimTime,
+    last: SimTime,
+    way: LookupWay,
+}
+
+impl ImpactWatch {
+    pub fn new(plan: &Plan) -> Option<ImpactWatch> {
+        let (since, mut needs) = (plan.impact_since?, BTreeMap::new());
+        // What nobody happens to ask for must not pass for well.
+        for workload in plan.workloads.iter().map(|it| &it.what) {
+            let host = |host: &HostRef| &plan.hosts[host.index()];
+            for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
+                let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
+                let others =
+                    names.filter(|name| hosts.iter().any(|it| host(it).computer != name.text()));
+                needs.extend(
+                    others.map(|&name| ((host(&hosts[0]).group, name), FollowedNeed::default())),
+                );
+            }
+        }
+        Some(ImpactWatch { since, needs })
+    }
+
+    pub fn looked_up(&mut self, plan: &Plan, ended: &Ended<'_>) {
+        let (lookup, name) = (&ended.lookup, ended.name);
+        if !JUDGED.contains(&lookup.answer) {
+            return;
+        }
+        let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
+        // A host's address may change, and any member of a domain will do; else only the address says who is meant.
+        let is_by_address =
+            lookup.target as usize >= plan.hosts.len() && !name.suffix().is_of_domain();
+        match lookup.started < self.since {
+            true => need.earlier(ended, is_by_address),
+            false => need.later(ended),
+        }
+    }
+
+    pub fn end(self, plan: &Plan) -> Impact {
+        let entries =
+            BTreeMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
+        let mut impact = Impact { since_ns: self.since.0, ..Impact::default() };
+        let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
+        for ((group, name), mut followed) in self.needs {
+            let (hosts, worst) = (entries[&group], followed.worst(plan));
+            let need = NameNeed {
+                who: if let [one] = hosts {
+                    &one.name
+                } else {
+                    &plan.groups[group.index()].template
+                }
+                .clone(),
+                of: hosts.len() as u64,
+                name: name.to_string(),
+                is_of_domain: name.suffix().is_of_domain(),
+                before: followed.before,
+                after: followed.after,
+                worst,
+            };
+            for (&host, own) in followed.harmed.iter().filter(|(_, own)| own.harm <= Harm::Slower) {
+                touched.insert(host);
+                cut_off.extend((own.harm <= Harm::Elsewhere).then_some(host));
+            }
+            impact.lookups += need.after.asked;
+            impact.needs.extend(need.harm().map(|_| need));
+        }
+        Impact {
+            cut_off: cut_off.len() as u64,
+            slowed: (touched.len() - cut_off.len()) as u64,
+            ..impact
+        }
+    }
+}
+
+fn time_of(ended: &Ended<'_>) -> Option<u64> {
+    (ended.way != LookupWay::Cache).then(|| ended.lookup.ended.since(ended.lookup.started).nanos())
+}
+
+impl FollowedNeed {
+    fn earlier(&mut self, ended: &Ended<'_>, is_by_address: bool) {
+        let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
+        before.asked += 1;
+        before.missed += u64::from(!is_right);
+        // The latest, because the first ones meet a network that is still starting.
+        if time_of(ended).is_some() && (is_right || before.missed == before.asked) {
+            (before.took_ns, before.way) = (time_of(ended), ended.way.words().into());
+        }
+        self.led_to.extend(ended.found.iter().filter(|_| is_right && is_by_address));
+    }
+
+    fn later(&mut self, ended: &Ended<'_>) {
+        let (host, at, took) = (HostRef(ended.lookup.client), ended.lookup.started, time_of(ended));
+        let is_same =
+            self.led_to.is_empty() || ended.found.iter().any(|it| self.led_to.contains(it));
+        let missed = match ended.lookup.answer {
+            LookupResult::Right if is_same => None,
+            LookupResult::Failed => Some(Harm::NotFound),
+            _ => Some(Harm::Elsewhere),
+        };
+        self.after.asked += 1;
+        self.after.missed += u64::from(missed.is_some());
+        if took > self.after.took_ns {
+            (self.after.took_ns, self.after.way) = (took, ended.way.words().into());
+        }
+        let slower =
+            (took >= Some(self.before.took_ns.unwrap_or(0) + NOTICED_NS)).then_some(Harm::Slower);
+        let harm = match self.before.asked > 0 && self.before.missed == self.before.asked {
+            true => slower.or(missed.and(Some(Harm::FailedBefore))),
+            false => missed.or(slower),
+        };
+        match (self.harmed.get_mut(&host), harm) {
+            (Some(own), _) if missed.is_none() && own.harm <= Harm::Elsewhere => {
+                (own.harm, self.healed) = (Harm::Interrupted, at)
+            }
+            (Some(own), None) if own.harm == Harm::FailedBefore => _ = self.harmed.remove(&host),
+            (Some(own), Some(harm))
+                if harm == own.harm
+                    || harm < Harm::Interrupted && own.harm <= Harm::Interrupted =>
+            {
+                let way = if ended.way == LookupWay::Cache { own.way } else { ended.way };
+                *own = HostHarm { harm, last: at, way, ..*own };
+            }
+            (Some(own), Some(harm)) if harm > own.harm => {}
+            (_, Some(harm)) => {
+                _ = self.harmed.insert(host, HostHarm { harm, first: at, last: at, way: ended.way })
+            }
+            (_, None) => {}
+        }
+    }
+
+    fn worst(&mut self, plan: &Plan) -> Option<HarmDone> {
+        // Who has not asked again is as well as his like, if nobody has missed the name since one of them healed.
+        let mut missing =
+            Vec::from_iter(self.harmed.values_mut().filter(|own| own.harm <= Harm::Elsewhere));
+        if missing.iter().all(|own| own.last < self.healed) {
+            missing.iter_mut().for_each(|own| own.harm = Harm::Interrupted);
+        }
+        let harm = self.harmed.values().map(|own| own.harm).min()?;
+        let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));
+        let (_, latest) = hosts.iter().max_by_key(|(_, own)| own.last)?;
+        let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
+        Some(HarmDone {
+            harm,
+            hosts: hosts.len() as u64,
+            named: few.map(|(host, _)| plan.name_of(**host).into()).collect(),
+            first_ns: hosts.iter().map(|(_, own)| own.first.0).min()?,
+            last_ns: latest.last.0,
+            way: latest.way.words().into(),
+        })
+    }
+}

@@ -1,0 +1,307 @@
+//! Who cannot reach what since a change: one table, for the terminal, the page, CSV and JSON.
+
+use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
+use super::html::{Html, td};
+use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
+use crate::measure::impact::{Harm, Impact, NameNeed};
+use serde::Serialize;
+
+/// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
+const ROWS_MAX: usize = 10;
+const PAGE_ROWS_MAX: usize = 300;
+/// Entries of hosts, and names, in one row there.
+const LISTED_MAX: usize = 4;
+const PAGE_LISTED_MAX: usize = 40;
+
+const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
+const OVERVIEW: [&str; 4] = ["plan", "machines cut off", "from names", "others slowed"];
+const LEGEND: &str = "The most urgent first. since: from the change to the first such look-up; caches and leases hide it \
+     for a while. takes: the longest look-up now, and one before. Of several seeds the worst counts. Only names \
+     that the scenario's hosts ask for are judged.";
+
+/// Settings by name, each with what came of it; a single run has no name.
+pub(super) type Impacts = [(String, Impact)];
+
+/// One entry of hosts and one name, as CSV and JSON have it. Times are in seconds, moments since the change.
+#[derive(Serialize)]
+pub(super) struct ImpactLine {
+    plan: String,
+    what: Harm,
+    name: String,
+    hosts: String,
+    machines: u64,
+    first_s: Option<f64>,
+    last_s: Option<f64>,
+    takes_s: Option<f64>,
+    took_s: Option<f64>,
+    why: String,
+}
+
+fn seconds(nanos: u64) -> f64 {
+    nanos as f64 / 1e9
+}
+
+/// All of them, the most urgent of each setting first.
+pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
+    let mut lines = Vec::new();
+    for (plan, impact) in all {
+        let since = |at: u64| seconds(at.saturating_sub(impact.since_ns));
+        for (what, needs) in impact.findings() {
+            lines.extend(needs.into_iter().map(|need| ImpactLine {
+                plan: plan.clone(),
+                what,
+                name: need.name.clone(),
+                hosts: who(need),
+                machines: need.hosts(),
+                first_s: need.worst.as_ref().map(|it| since(it.first_ns)),
+                last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
+                takes_s: need.after.took_ns.map(seconds),
+                took_s: need.before.took_ns.map(seconds),
+                why: why(what, &[need]),
+            }));
+        }
+    }
+    lines
+}
+
+/// The same as cells, after the names of the columns.
+pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
+    let head = [
+        "plan", "what", "name", "hosts", "machines", "first_s", "last_s", "takes_s", "took_s",
+        "why",
+    ];
+    let rows = lines(all).into_iter().map(|line| {
+        let line = serde_json::json!(line);
+        head.map(|column| match &line[column] {
+            serde_json::Value::Number(number) => number.to_string(),
+            other => other.as_str().unwrap_or_default().into(),
+        })
+    });
+    [head.map(String::from)].into_iter().chain(rows).collect()
+}
+
+fn who(need: &NameNeed) -> String {
+    match &need.worst {
+        Some(worst) if worst.hosts < need.of && worst.named.is_empty() => {
+            format!("{} of {}", worst.hosts, need.who)
+        }
+        Some(worst) if worst.hosts < need.of => worst.named.join(", "),
+        _ => need.who.clone(),
+    }
+}
+
+fn why(harm: Harm, needs: &[&NameNeed]) -> String {
+    let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
+    let ways = needs.iter().filter(|it| !it.failed_before()).map(|it| it.before.way.as_str());
+    let was = match in_order_once(ways.filter(|way| !way.is_empty())).join(" or ") {
+        ways if ways.is_empty() => "not asked before".into(),
+        ways => format!("was found by {ways}"),
+    };
+    match harm {
+        Harm::NotAsked => "not asked since, or its holder was off".into(),
+        Harm::FailedBefore => now.into(),
+        Harm::Slower if needs[0].failed_before() => "never found; waits longer for that".into(),
+        Harm::Slower | Harm::Elsewhere => format!("{was}; now by {now}"),
+        Harm::NotFound | Harm::Interrupted => format!("{was}; {now}"),
+    }
+}
+
+fn listed(items: Vec<String>, most: usize) -> String {
+    match items.split_at_checked(most) {
+        Some((shown, rest @ [_, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
+        _ => items.join(", "),
+    }
+}
+
+/// The rows under [`HEAD`]. Names that the same machines lack for the same reason share one.
+fn rows(impact: &Impact, most: usize) -> Vec<(Harm, [String; 6])> {
+    let mut places = std::collections::BTreeMap::new();
+    let mut joined: Vec<(Harm, Vec<Vec<&NameNeed>>)> = Vec::new();
+    for (harm, needs) in impact.findings() {
+        let key = (
+            harm,
+            needs[0].is_of_domain,
+            Vec::from_iter(needs.iter().map(|it| who(it))),
+            why(harm, &needs),
+        );
+        match *places.entry(key).or_insert(joined.len()) {
+            place if place < joined.len() => joined[place].1.push(needs),
+            _ => joined.push((harm, vec![needs])),
+        }
+    }
+    joined
+        .into_iter()
+        .map(|(harm, names)| (harm, row(harm, &names, impact.since_ns, most)))
+        .collect()
+}
+
+fn row(harm: Harm, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
+    let (needs, all) = (&names[0], || names.iter().flatten());
+    let what = match harm {
+        Harm::NotFound => "not found",
+        Harm::Elsewhere => "elsewhere",
+        Harm::Interrupted => "for a while",
+        Harm::Slower => "slower",
+        Harm::FailedBefore => "failed before",
+        Harm::NotAsked => "not judged",
+    };
+    let after = |at: u64| {
+        format!("+{}", duration((seconds(at.saturating_sub(since_ns)) / 60.0).floor() * 60.0))
+    };
+    let harms = || all().filter_map(|need| need.worst.as_ref()).filter(|_| harm <= Harm::Slower);
+    let mut since = harms().map(|it| it.first_ns).min().map_or("-".into(), after);
+    since.extend(
+        harms()
+            .map(|it| it.last_ns)
+            .max()
+            .filter(|_| harm == Harm::Interrupted)
+            .map(|at| format!(" to {}", after(at))),
+    );
+    let time = |nanos: Option<u64>| nanos.map_or("-".into(), |nanos| duration(seconds(nanos)));
+    let [now, before] = [
+        all().filter_map(|it| it.after.took_ns).max(),
+        all().filter_map(|it| it.before.took_ns).max(),
+    ];
+    let count: u64 = needs.iter().map(|it| it.hosts()).sum();
+    [
+        what.into(),
+        listed(names.iter().map(|needs| needs[0].name.clone()).collect(), most),
+        format!("{}: {}", grouped(count), listed(needs.iter().map(|it| who(it)).collect(), most)),
+        since,
+        format!("{} ({})", time(now), time(before)),
+        why(harm, needs),
+    ]
+}
+
+fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
+    let figure = |n: u64| if impact.lookups == 0 { "not judged".into() } else { grouped(n) };
+    [
+        plan.clone(),
+        figure(impact.cut_off),
+        figure(impact.names_lost() as u64),
+        figure(impact.slowed),
+    ]
+}
+
+/// One setting in a sentence.
+fn title((plan, impact): &(String, Impact)) -> String {
+    let what = match (impact.lookups, impact.cut_off, impact.slowed) {
+        (0, ..) => "no look-up could be judged".into(),
+        (lookups, 0, 0) => format!("nothing breaks in {}", so_many(lookups, "look-up")),
+        (_, 0, slowed) => format!("{} slowed or interrupted", so_many(slowed, "machine")),
+        (_, hosts, _) => format!(
+            "{} cut off from {}",
+            so_many(hosts, "machine"),
+            so_many(impact.names_lost() as u64, "name")
+        ),
+    };
+    let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
+    format!("{plan}since {}: {what}", clock(seconds(impact.since_ns)))
+}
+
+/// Adds the tables to the text of a run or sweep.
+pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
+    let mut told = Vec::new();
+    for one in all {
+        *out +=
+            &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
+        // What no plan is to blame for is said once.
+        let mut rows = rows(&one.1, LISTED_MAX);
+        rows.retain(|(harm, row)| {
+            *harm != Harm::FailedBefore || !told.contains(&row[1..3].concat())
+        });
+        told.extend(
+            rows.iter()
+                .take(ROWS_MAX)
+                .filter(|it| it.0 == Harm::FailedBefore)
+                .map(|(_, row)| row[1..3].concat()),
+        );
+        table(
+            out,
+            HEAD,
+            &Vec::from_iter(rows.iter().take(ROWS_MAX).map(|(_, row)| row.clone())),
+            style,
+        );
+        more(out, rows.len(), ROWS_MAX, " in report.html and impact.csv");
+    }
+    if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
+        heading(out, &hanging(LEGEND, 0, style.width), style);
+    }
+    if all.len() > 1 {
+        out.push('\n');
+        table(out, OVERVIEW, &Vec::from_iter(all.iter().map(overview)), style);
+    }
+}
+
+/// A table whose widest columns are wrapped until it fits.
+fn table<const N: usize>(out: &mut String, head: [&str; N], rows: &[[String; N]], style: Style) {
+    let head = head.map(String::from);
+    let all = || [&head].into_iter().filter(|_| !rows.is_empty()).chain(rows);
+    let widest = |of: fn(&str) -> usize| -> [usize; N] {
+        std::array::from_fn(|n| all().map(|row| of(&row[n])).max().unwrap_or(0))
+    };
+    let (mut widths, least) =
+        (widest(columns), widest(|cell| cell.split(' ').map(columns).max().unwrap_or(0)));
+    while widths.iter().sum::<usize>() + 2 * N > style.width {
+        let Some(n) = (0..N).filter(|&n| widths[n] > least[n]).max_by_key(|&n| widths[n]) else {
+            break;
+        };
+        widths[n] -= 1;
+    }
+    for (place, row) in all().enumerate() {
+        let cells = Vec::from_iter(
+            row.iter().zip(widths).map(|(cell, width)| wrap(one_line(cell).split(' '), " ", width)),
+        );
+        for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+            let parts = cells
+                .iter()
+                .zip(widths)
+                .map(|(cell, width)| format!("  {:width$}", cell.get(line).map_or("", |it| it)));
+            let line = parts.collect::<String>().trim_end().to_string();
+            *out += &(if place == 0 { style.paint(Paint::Dim, &line) } else { line } + "\n");
+        }
+    }
+}
+
+/// Adds them to a page.
+pub(super) fn section(page: &mut Html, all: &Impacts) {
+    if all.is_empty() {
+        return;
+    }
+    page.heading("What breaks");
+    if all.len() > 1 {
+        let class =
+            |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "fail" } else { "" };
+        let row = |one| {
+            Vec::from_iter(
+                overview(one).iter().enumerate().map(|(n, cell)| td(class(one, n), cell)),
+            )
+        };
+        page.table(&OVERVIEW, all.iter().map(row));
+    }
+    page.paragraph("soft", LEGEND);
+    for one in all {
+        page.markup(&format!("<h3>{}</h3>", escape(&title(one))));
+        let rows = rows(&one.1, PAGE_LISTED_MAX);
+        let cells =
+            rows.iter().take(PAGE_ROWS_MAX).map(|(harm, [what, names, who, since, takes, why])| {
+                let class = match harm {
+                    Harm::NotFound | Harm::Elsewhere => "fail",
+                    Harm::Interrupted | Harm::Slower | Harm::NotAsked => "not-judged",
+                    Harm::FailedBefore => "soft",
+                };
+                [
+                    td(class, what),
+                    format!("<td><code>{}</code></td>", escape(names)),
+                    td("", who),
+                    td("t", since),
+                    td("t", takes),
+                    td("", why),
+                ]
+            });
+        if !rows.is_empty() {
+            page.table(&HEAD, cells);
+        }
+        page.more(rows.len(), PAGE_ROWS_MAX, "in impact.csv");
+    }
+}
