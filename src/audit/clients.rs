@@ -50,7 +50,8 @@ pub(super) struct NoiseCount {
 }
 
 impl<'a> WinsAudit<'a> {
-    /// Judges. A name with suffix 03 that is no computer's is a person's, and shown only with `shows_persons`.
+    /// Judges. A name with suffix 03 that is no computer's is a person's, and shown only with
+    /// `shows_persons`.
     pub fn new(seen: &'a SeenTraffic, shows_persons: bool) -> WinsAudit<'a> {
         let mut clients: Vec<_> = seen
             .hosts

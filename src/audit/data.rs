@@ -52,8 +52,8 @@ impl WinsAudit<'_> {
         out("]}\n");
     }
 
-    /// Gives the rows of a table: one a client and name, and one for a client that asked for none. Returns the
-    /// notes, which have no place in it.
+    /// Gives the rows of a table: one a client and name, and one for a client that asked for none. Returns
+    /// the notes, which have no place in it.
     pub fn csv(&self, out: &mut dyn FnMut(&str)) -> Vec<String> {
         let mut row = |left: &[String], right: &[String]| {
             let mut line = String::new();

@@ -1,5 +1,5 @@
-//! What to do, in order: hidden dependence, then the names that most clients would lose, then what is unclear;
-//! the servers' addresses leave the clients last, and before the servers stop.
+//! What to do, in order: hidden dependence, then the names that most clients would lose, then what is
+//! unclear; the servers' addresses leave the clients last, and before the servers stop.
 
 use super::clients::{AuditedClient, JudgedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
@@ -99,6 +99,16 @@ impl WinsAudit<'_> {
                     "{name} ({at}) is no host name for DNS: rename it, and put the new name there."
                 ),
             ),
+            (NameTask::PutInDns, None)
+                if question.seen.dns.asked == 0 && !question.seen.is_for_dns =>
+            {
+                (
+                    "put-in-dns",
+                    format!(
+                        "Put {name} ({at}) into DNS unless it is there, and see that these clients ask DNS."
+                    ),
+                )
+            }
             (NameTask::PutInDns, None) => ("put-in-dns", format!("Put {name} ({at}) into DNS.")),
             (NameTask::Netbios, _) => {
                 let (name, cure) = (self.shown(question.name), cure_of(question.name.suffix()));
@@ -136,7 +146,7 @@ impl WinsAudit<'_> {
             self.for_clients(
                 "dead-names",
                 "Find what asks for names that WINS does not know: with a stopped server each look-up waits 4.5 s more.",
-                |client| client.questions.iter().any(|it| it.verdict == NameVerdict::Dead && !it.seen.is_for_dns),
+                |client| client.questions.iter().any(is_dead),
             ),
             self.for_clients(
                 "p-node",
@@ -147,7 +157,8 @@ impl WinsAudit<'_> {
                 !client.servers_by_dhcp().is_empty()
             }),
             self.for_clients("by-hand", "Remove the WINS addresses that were set by hand: DHCP did not give them.", |client| {
-                client.host.lease.is_some() && client.host.wins_servers.iter().any(|it| !client.servers_by_dhcp().contains(it))
+                let is_by_hand = |server| !client.servers_by_dhcp().contains(server);
+                client.host.lease.is_some() && client.host.wins_servers.iter().any(is_by_hand)
             }),
             self.for_clients(
                 "remove-address",
@@ -167,6 +178,10 @@ impl WinsAudit<'_> {
             self.clients.iter().filter(|it| concerns(it)).map(|it| it.address).collect();
         (!clients.is_empty()).then(|| AuditTask { kind, text: text.into(), clients })
     }
+}
+
+fn is_dead(question: &JudgedQuestion<'_>) -> bool {
+    question.verdict == NameVerdict::Dead && !question.seen.is_for_dns
 }
 
 fn task_of(question: &JudgedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {

@@ -9,6 +9,8 @@ use std::net::Ipv4Addr;
 
 /// Without `--all`: tasks of a kind, clients of a standing, names of a client.
 const SHOWN_MAX: usize = 20;
+/// For text behind a long name, or on a narrow terminal.
+const COLUMNS_MIN: usize = 30;
 
 struct AuditText<'a> {
     audit: &'a WinsAudit<'a>,
@@ -32,9 +34,10 @@ impl WinsAudit<'_> {
 
 impl AuditText<'_> {
     fn line(&mut self, head: &str, text: &str) {
+        let indent = head.chars().count();
         (self.out)(&format!(
             "{head}{}\n",
-            hanging(text, head.chars().count(), self.width).trim_end()
+            hanging(text, indent, self.width.max(indent + COLUMNS_MIN)).trim_end()
         ));
     }
 
@@ -162,7 +165,8 @@ impl AuditText<'_> {
         } else if host.registrations + host.refreshes > 0 {
             about.push("nobody seen to need its records".into());
         }
-        self.line(&format!("  {}: ", self.audit.called(client.address)), &about.join("; "));
+        self.line("  ", &self.audit.called(client.address));
+        self.line("      ", &about.join("; "));
     }
 
     fn questions(&mut self, all: &[JudgedQuestion<'_>]) {

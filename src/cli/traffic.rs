@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, fault, progress_bar};
 use crate::serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
-use crate::traffic::{CaptureEnd, CaptureError, SeenTraffic, TrafficDigest, capture_begins};
+use crate::traffic::{CaptureEnd, SeenTraffic, TrafficDigest, UnreadCapture, capture_begins};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
         let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
         bar.finish_and_clear();
         read.map_err(|error| match error {
-            CaptureError::Io(error) => unread(path, &error),
+            UnreadCapture::Io(error) => unread(path, &error),
             error => mistake!("{}: {error}", path.display()),
         })?;
     }

@@ -3,7 +3,7 @@
 //! Packets are taken raw from the library, which refuses those that were cut and takes all ticks for
 //! nanoseconds: `findings/pcap-file-misreads-plain-captures.sh`.
 
-use super::packet::{Captured, PassedOver};
+use super::packet::{Captured, UnreadFrame};
 use crate::base::WallTime;
 use pcap_file::pcap::PcapReader;
 use pcap_file::pcapng::PcapNgReader;
@@ -28,7 +28,7 @@ const SECOND: u64 = 1_000_000_000;
 
 /// Why nothing of a file can be used.
 #[derive(Debug, Error)]
-pub enum CaptureError {
+pub enum UnreadCapture {
     /// The disk's fault.
     #[error("{0}")]
     Io(#[from] io::Error),
@@ -55,7 +55,7 @@ pub struct CaptureEnd {
     /// Whole frames of any protocol.
     pub packets: u64,
     /// Those of them that were not read, by reason.
-    pub passed_over: BTreeMap<PassedOver, u64>,
+    pub passed_over: BTreeMap<UnreadFrame, u64>,
     /// Whether the file is cut off or damaged behind them.
     pub is_broken: bool,
 }
@@ -71,11 +71,11 @@ pub fn capture_begins(start: &[u8]) -> bool {
 /// Gives every datagram and segment of a capture to `each`, in the order of the file.
 ///
 /// # Errors
-/// See [`CaptureError`]. A file that breaks off later than its header is none: see [`CaptureEnd`].
+/// See [`UnreadCapture`]. A file that breaks off later than its header is none: see [`CaptureEnd`].
 pub fn read_capture(
     file: &mut dyn Read,
     each: &mut dyn FnMut(Captured<'_>),
-) -> Result<CaptureEnd, CaptureError> {
+) -> Result<CaptureEnd, UnreadCapture> {
     let mut start = Vec::new();
     file.take(4).read_to_end(&mut start)?;
     let (file, mut end) = (start.chain(file), CaptureEnd::default());
@@ -88,15 +88,15 @@ pub fn read_capture(
         }
     };
     let read = match &start[..] {
-        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(CaptureError::Header))?, frame),
+        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(UnreadCapture::Header))?, frame),
         start if capture_begins(start) => {
-            pcap(PcapReader::new(file).or(Err(CaptureError::Header))?, frame)
+            pcap(PcapReader::new(file).or(Err(UnreadCapture::Header))?, frame)
         }
-        [] => return Err(CaptureError::Empty),
+        [] => return Err(UnreadCapture::Empty),
         [0x1F, 0x8B, ..] | b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => {
-            return Err(CaptureError::Compressed);
+            return Err(UnreadCapture::Compressed);
         }
-        _ => return Err(CaptureError::Foreign),
+        _ => return Err(UnreadCapture::Foreign),
     };
     match read {
         Err(PcapError::IoError(error)) if error.kind() != ErrorKind::UnexpectedEof => {
@@ -136,7 +136,7 @@ fn pcapng(
                 if described > INTERFACE_BYTES_MAX {
                     return Err(PcapError::InvalidField("interfaces"));
                 }
-                interfaces.extend(reader.interfaces().last().map(CaptureInterface::new));
+                interfaces.extend(reader.interfaces().last().map(SniffedInterface::new));
             }
             ENHANCED_PACKET_BLOCK | PACKET_BLOCK | SIMPLE_PACKET_BLOCK => {
                 let (id, ticks, bytes) = packet_block(block.type_, &block.body, order)
@@ -165,14 +165,14 @@ fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Optio
     Some((interface, Some(ticks), body.get(20..)?.get(..word(3)? as usize)?))
 }
 
-struct CaptureInterface {
+struct SniffedInterface {
     link: DataLink,
     ticks_a_second: u128,
     offset_s: i64,
 }
 
-impl CaptureInterface {
-    fn new(block: &InterfaceDescriptionBlock<'_>) -> CaptureInterface {
+impl SniffedInterface {
+    fn new(block: &InterfaceDescriptionBlock<'_>) -> SniffedInterface {
         let (mut ticks_a_second, mut offset_s) = (1_000_000, 0);
         for option in &block.options {
             match *option {
@@ -184,7 +184,7 @@ impl CaptureInterface {
                 _ => {}
             }
         }
-        CaptureInterface { link: block.linktype, ticks_a_second, offset_s }
+        SniffedInterface { link: block.linktype, ticks_a_second, offset_s }
     }
 
     fn time(&self, ticks: u64) -> WallTime {

@@ -1,9 +1,9 @@
 //! Packets in, what was seen out; and the notes on what was not.
 
-use super::capture::{CaptureEnd, CaptureError, read_capture};
+use super::capture::{CaptureEnd, UnreadCapture, read_capture};
 use super::dns::{DnsListener, LLMNR_PORT, MDNS_PORT};
 use super::netbios::{NameListener, hear_datagram};
-use super::packet::{Captured, DNS_PORT, PassedOver};
+use super::packet::{Captured, DNS_PORT, UnreadFrame};
 use super::recent::{Duplicates, apart};
 use super::replication::ReplicationListener;
 use super::seen::{SeenFile, SeenTraffic};
@@ -50,7 +50,7 @@ impl TrafficDigest {
     ///
     /// # Errors
     /// Those of [`read_capture`].
-    pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), CaptureError> {
+    pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), UnreadCapture> {
         let end = read_capture(file, &mut |packet| self.packet(&packet))?;
         self.end_file(name, &end);
         Ok(())
@@ -67,8 +67,6 @@ impl TrafficDigest {
             return;
         }
         let Some(port) = UDP_PORTS.into_iter().find(|port| packet.has_port(*port)) else { return };
-        reading.file.name_packets += u64::from(port == name_service::PORT);
-        reading.file.dns_packets += u64::from(port == DNS_PORT);
         if self.duplicates.is_repeated(packet) {
             reading.file.duplicates += 1;
             return;
@@ -79,9 +77,12 @@ impl TrafficDigest {
             DHCP_PORT => leases::hear(packet, tables),
             _ => self.dns.hear(packet, tables),
         };
-        if read.is_none() && packet.is_cut {
+        if read.is_some() {
+            reading.file.name_packets += u64::from(port == name_service::PORT);
+            reading.file.dns_packets += u64::from(port == DNS_PORT);
+        } else if packet.is_cut {
             reading.cut += 1;
-        } else if read.is_none() {
+        } else {
             reading.damaged += 1;
             reading.first_damaged.get_or_insert(packet.number);
         }
@@ -154,12 +155,12 @@ impl FileInHand {
         );
         for (why, &count) in &end.passed_over {
             match why {
-                PassedOver::Link(kind) => {
+                UnreadFrame::Link(kind) => {
                     unread(count, &format!("link type {kind}; capture on Ethernet"))
                 }
-                PassedOver::Headless => unread(count, "headers cut short or damaged"),
-                PassedOver::Fragment => unread(count, "IP fragments"),
-                PassedOver::OtherDns => {
+                UnreadFrame::Headless => unread(count, "headers cut short or damaged"),
+                UnreadFrame::Fragment => unread(count, "IP fragments"),
+                UnreadFrame::OtherDns => {
                     unread(count, "DNS over IPv6 or TCP, which may know more names")
                 }
             }
@@ -177,7 +178,7 @@ impl FileInHand {
             ));
         }
         if self.file.name_packets == 0 {
-            notes.push("no packet of UDP port 137: it does not show who asks WINS".into());
+            notes.push("no packet of UDP port 137 was read: it does not show who asks WINS".into());
         }
         notes
     }

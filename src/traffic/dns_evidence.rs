@@ -1,7 +1,7 @@
 //! What DNS, LLMNR and mDNS say about short names, once the whole capture is known.
 //!
-//! `mail.example.org` is no answer for `MAIL`: a full name counts if the client appends that suffix. It may have
-//! been asked at any time, since clients remember answers.
+//! `mail.example.org` is no answer for `MAIL`: a full name counts if the client appends that suffix. It may
+//! have been asked at any time, since clients remember answers.
 
 use super::dns::{ANY_CLIENT, AskedBy, FullQuestion, FullQuestionKey};
 use super::seen::{SeenAnswers, SeenQuestion};

@@ -23,7 +23,12 @@ impl TcpFlow {
     }
 
     /// The bytes with which the stream goes on after this segment: each once, and in order.
-    pub fn add(&mut self, (sequence, syn): (u32, bool), payload: &[u8]) -> Vec<u8> {
+    pub fn add(&mut self, place: (u32, bool), payload: &[u8]) -> Vec<u8> {
+        self.insert(place, payload);
+        std::iter::from_fn(|| self.next_part()).flatten().collect()
+    }
+
+    pub(super) fn insert(&mut self, (sequence, syn): (u32, bool), payload: &[u8]) {
         if self.is_ended_by((sequence, syn)) {
             *self = TcpFlow::default();
         }
@@ -35,15 +40,16 @@ impl TcpFlow {
             self.waiting -=
                 self.early.insert(at, payload.to_vec()).map_or(0, |old| old.len() + SEGMENT_COST);
         }
-        let mut next = Vec::new();
-        while let Some(entry) = self.early.first_entry().filter(|entry| *entry.key() <= self.given)
-        {
-            let (at, bytes) = entry.remove_entry();
-            self.waiting -= bytes.len() + SEGMENT_COST;
-            next.extend(bytes.get((self.given - at) as usize..).unwrap_or_default());
-            self.given = self.given.max(at + bytes.len() as i64);
-        }
-        next
+    }
+
+    /// What is new in the next segment, unless a gap lies before it.
+    pub(super) fn next_part(&mut self) -> Option<Vec<u8>> {
+        let (at, mut bytes) =
+            self.early.first_entry().filter(|entry| *entry.key() <= self.given)?.remove_entry();
+        self.waiting -= bytes.len() + SEGMENT_COST;
+        bytes.drain(..bytes.len().min((self.given - at) as usize));
+        self.given += bytes.len() as i64;
+        Some(bytes)
     }
 
     /// The memory, in bytes, of what waits behind a gap.
@@ -51,10 +57,9 @@ impl TcpFlow {
         self.waiting
     }
 
-    /// Gives the first gap up: the stream goes on behind it, with these bytes.
-    pub(super) fn skip_gap(&mut self) -> Vec<u8> {
+    /// Gives the first gap up: the stream goes on behind it.
+    pub(super) fn skip_gap(&mut self) {
         self.given = self.early.first_key_value().map_or(self.given, |(at, _)| *at);
-        self.add((0, false), &[])
     }
 }
 

@@ -124,7 +124,10 @@ impl NameListener {
             (true, false) => true,
             (false, true) => false,
             // A capture of one direction. Samba's hosts answer with a server's flags, for their own names.
-            _ if as_server && !is_own && !tables.seen.servers.contains_key(&to) => {
+            _ if as_server
+                && !is_own
+                && (is_positive || !tables.seen.servers.contains_key(&to)) =>
+            {
                 tables.list(to, |host| &mut host.wins_servers, from);
                 true
             }

@@ -7,7 +7,7 @@ use super::recent::apart;
 use super::seen::{NoiseRule, SeenQuestion, SeenTraffic, is_host_name, short_name};
 use crate::base::SimDuration;
 use crate::wire::browse::ServerType;
-use crate::wire::{NetbiosName, Suffix};
+use crate::wire::{NetbiosName, Suffix, is_a_host};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -50,7 +50,7 @@ impl NoiseRule {
             NoiseRule::ComputerAsDomain => {
                 ("computer-1c", "1C of a computer: a log-on with a local account")
             }
-            NoiseRule::Browsing => ("browsing", "the search for master browsers"),
+            NoiseRule::Browsing => ("browsing", "the search for master browsers and workgroups"),
             NoiseRule::OwnName => ("own-name", "a host asks for itself"),
         }
     }
@@ -119,6 +119,10 @@ impl NameKinds {
             _ if name == NetbiosName::MSBROWSE || name == NetbiosName::ALL_DOMAIN_MASTERS => {
                 NoiseRule::Browsing
             }
+            // All that WINS says of a normal group is "broadcast".
+            _ if matches!(*question.wins.addresses, [only] if !is_a_host(only)) => {
+                NoiseRule::Browsing
+            }
             _ if question.is_found() => return None,
             (_, Suffix::DOMAIN_MASTER) if !is_open && !self.domains.contains(&plain) => {
                 NoiseRule::Browsing
@@ -131,7 +135,9 @@ impl NameKinds {
                 NoiseRule::Dotted
             }
             _ if !is_of_no_domain => return None,
-            _ if self.computers.contains(&plain) => NoiseRule::ComputerAsDomain,
+            (base, _) if self.computers.contains(&plain) || is_proposed_for_computers(base) => {
+                NoiseRule::ComputerAsDomain
+            }
             (base, _)
                 if WORKGROUPS.contains(&base) || (!is_open && self.groups.contains(&plain)) =>
             {
@@ -140,6 +146,11 @@ impl NameKinds {
             _ => return None,
         })
     }
+}
+
+/// As the set-up of Windows 7 and of Windows 10 names them.
+fn is_proposed_for_computers(name: &[u8]) -> bool {
+    name.ends_with(b"-PC") || name.starts_with(b"DESKTOP-")
 }
 
 /// `FILESERVER` has 7 to 15 letters too. Probes come in threes, nobody holds or else asks for them, and their

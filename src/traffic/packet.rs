@@ -39,7 +39,7 @@ pub struct Captured<'a> {
 
 /// Why a frame that may have mattered was not read.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum PassedOver {
+pub enum UnreadFrame {
     /// A kind of link, by its number at tcpdump.org.
     Link(u16),
     /// It ends before its ports.
@@ -80,7 +80,7 @@ impl<'a> Captured<'a> {
         time: WallTime,
         link: DataLink,
         frame: &'a [u8],
-    ) -> Result<Option<Self>, PassedOver> {
+    ) -> Result<Option<Self>, UnreadFrame> {
         let sliced = slice(link, frame)?;
         let (from, to, tcp, payload) = match &sliced.transport {
             Some(TransportSlice::Udp(udp)) => {
@@ -90,19 +90,19 @@ impl<'a> Captured<'a> {
                 let place = Some((tcp.sequence_number(), tcp.syn()));
                 (tcp.source_port(), tcp.destination_port(), place, tcp.payload())
             }
-            _ if sliced.stop_err.is_some() => return Err(PassedOver::Headless),
+            _ if sliced.stop_err.is_some() => return Err(UnreadFrame::Headless),
             _ if sliced
                 .ip_payload()
                 .is_some_and(|ip| ip.fragmented && ip.ip_number == IpNumber::UDP) =>
             {
-                return Err(PassedOver::Fragment);
+                return Err(UnreadFrame::Fragment);
             }
             _ => return Ok(None),
         };
         let is_dns = from == DNS_PORT || to == DNS_PORT;
         let ip = match &sliced.net {
             Some(LaxNetSlice::Ipv4(ip)) if !is_dns || tcp.is_none() => ip,
-            _ if is_dns => return Err(PassedOver::OtherDns),
+            _ if is_dns => return Err(UnreadFrame::OtherDns),
             _ => return Ok(None),
         };
         let ethernet = frame.first_chunk::<12>().filter(|_| link == DataLink::ETHERNET);
@@ -127,7 +127,7 @@ impl<'a> Captured<'a> {
     }
 }
 
-fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, PassedOver> {
+fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, UnreadFrame> {
     let cooked = |type_at: usize, length: usize| {
         let (header, rest) = frame.split_at_checked(length)?;
         let kind = EtherType(u16::from_be_bytes([header[type_at], header[type_at + 1]]));
@@ -140,7 +140,7 @@ fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, PassedOver
         DataLink::RAW | DataLink::IPV4 => bare(0),
         DataLink::NULL | DataLink::LOOP => bare(4),
         other if u32::from(other) == COOKED_2 => cooked(0, 20),
-        other => return Err(PassedOver::Link(u32::from(other) as u16)),
+        other => return Err(UnreadFrame::Link(u32::from(other) as u16)),
     };
-    sliced.ok_or(PassedOver::Headless)
+    sliced.ok_or(UnreadFrame::Headless)
 }

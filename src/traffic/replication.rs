@@ -54,9 +54,8 @@ impl ReplicationListener {
         }
         let mut stream = self.take_out(ends);
         (stream.last, stream.file) = (packet.time, tables.file());
-        let bytes = stream.flow.add(place, &packet.payload);
-        self.read(ends, &mut stream, &bytes, tables);
-        self.skip_gaps(ends, &mut stream, WAITING_BYTES_MAX, tables);
+        stream.flow.insert(place, &packet.payload);
+        self.read_on(ends, &mut stream, WAITING_BYTES_MAX, tables);
         self.held += stream.held();
         self.streams.insert(ends, stream);
         while (self.streams.len() > STREAMS_MAX || self.held > HELD_BYTES_MAX)
@@ -82,21 +81,27 @@ impl ReplicationListener {
 
     fn end(&mut self, ends: StreamEnds, tables: &mut SeenTables) {
         let mut stream = self.take_out(ends);
-        self.skip_gaps(ends, &mut stream, 0, tables);
+        self.read_on(ends, &mut stream, 0, tables);
         self.has_lost |= stream.held() > 0;
     }
 
-    fn skip_gaps(
+    /// Reads segment by segment, and over gaps while more than `waiting_max` bytes wait behind them.
+    fn read_on(
         &mut self,
         ends: StreamEnds,
         stream: &mut OverheardStream,
         waiting_max: usize,
         tables: &mut SeenTables,
     ) {
-        while stream.flow.waiting() > waiting_max {
-            self.lose(stream);
-            let bytes = stream.flow.skip_gap();
-            self.read(ends, stream, &bytes, tables);
+        loop {
+            match stream.flow.next_part() {
+                Some(bytes) => self.read(ends, stream, &bytes, tables),
+                None if stream.flow.waiting() <= waiting_max => return,
+                None => {
+                    self.lose(stream);
+                    stream.flow.skip_gap();
+                }
+            }
         }
     }
 
@@ -189,7 +194,8 @@ impl OverheardStream {
     }
 }
 
-/// Behind the length stands a word with the bits 7800, and behind the handle one of four types (MS-WINSRA 2.2.2).
+/// Behind the length stands a word with the bits 7800, and behind the handle one of four types (MS-WINSRA
+/// 2.2.2).
 fn may_begin_message(bytes: &[u8]) -> bool {
     bytes
         .first_chunk::<16>()

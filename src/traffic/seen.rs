@@ -40,9 +40,9 @@ pub struct SeenFile {
     pub name: String,
     /// All of its packets.
     pub packets: u64,
-    /// Those of UDP port 137.
+    /// Those of UDP port 137 that could be read.
     pub name_packets: u64,
-    /// Those of UDP port 53.
+    /// Likewise of UDP port 53.
     pub dns_packets: u64,
     /// Those that were recorded twice and count once.
     pub duplicates: u64,

@@ -12,15 +12,15 @@ use std::net::Ipv4Addr;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TableBound(pub &'static str, pub usize);
 
-const HOSTS: TableBound = TableBound("hosts", 40_000);
-const NAMES: TableBound = TableBound("names of hosts", 200_000);
+const HOSTS: TableBound = TableBound("hosts", 30_000);
+const NAMES: TableBound = TableBound("names of hosts", 180_000);
 const SERVERS: TableBound = TableBound("WINS servers", 1_000);
 pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
 /// The rest is kept for questions with an answer: noise must not push dependence out.
 pub(super) const OPEN_QUESTIONS: TableBound =
     TableBound("questions that wait for an answer", 140_000);
-pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 150_000);
-pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 50_000);
+pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
+pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 30_000);
 pub(super) const PARTNERS: TableBound = TableBound("pairs of partners", 10_000);
 /// Members and scopes count, so that the bound is one of memory.
 pub(super) const RECORDS: TableBound = TableBound("replicated records", 120_000);

@@ -5,10 +5,13 @@ mod counting;
 mod hosts;
 #[path = "../lab/mod.rs"]
 mod lab;
+#[path = "../lab/made_up.rs"]
+mod made_up;
 mod records;
 #[path = "../lab/storm.rs"]
 #[allow(dead_code, reason = "the bench uses the rest")]
 mod storm;
+mod traffic;
 
 use std::sync::{Mutex, MutexGuard};
 

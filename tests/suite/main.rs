@@ -8,6 +8,8 @@
 //! program as a server, and clients), `cluster_support`, `net_support`.
 
 mod ask;
+mod audit;
+mod audit_files;
 mod browser_reality;
 mod browsers;
 mod can_fail;
@@ -42,6 +44,8 @@ mod kb;
 mod lab;
 mod loopback;
 mod loopback_support;
+#[path = "../lab/made_up.rs"]
+mod made_up;
 mod named_rules;
 mod net_faults;
 mod net_support;

@@ -1,0 +1,189 @@
+//! Made-up captures of one network, 10.0.0.0/24, in which a host is the last byte of its address.
+
+#![allow(dead_code, reason = "each test program uses a part")]
+
+use etherparse::PacketBuilder;
+use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::{Name, RData, Record, RecordType};
+use pcap_file::pcap::{PcapPacket, PcapWriter};
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use winstorm::wire::ScopeId;
+use winstorm::wire::name_service::compose::{self, Claim, Responder};
+use winstorm::wire::name_service::{Flags, NbEntry, NbFlags, NodeType, Rcode};
+
+pub const WINS: u8 = 1;
+pub const DNS: u8 = 2;
+pub const ALL: u8 = 255;
+
+/// Host and port.
+type Place = (u8, u16);
+
+/// Ethernet frames, a millisecond apart unless it waits.
+#[derive(Default, Clone)]
+pub struct MadeUp {
+    pub frames: Vec<(Duration, Vec<u8>)>,
+    now: Duration,
+    id: u16,
+}
+
+pub fn ip(host: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, 0, host)
+}
+
+impl MadeUp {
+    pub fn wait(&mut self, millis: u64) -> &mut Self {
+        self.now += Duration::from_millis(millis);
+        self
+    }
+
+    pub fn udp(&mut self, from: Place, to: Place, payload: &[u8]) -> &mut Self {
+        self.frame(from, to, None, payload)
+    }
+
+    /// With a sequence number it is TCP.
+    pub fn frame(
+        &mut self,
+        from: Place,
+        to: Place,
+        sequence: Option<u32>,
+        payload: &[u8],
+    ) -> &mut Self {
+        let head = PacketBuilder::ethernet2([from.0; 6], [to.0; 6]).ipv4(
+            ip(from.0).octets(),
+            ip(to.0).octets(),
+            64,
+        );
+        let mut frame = Vec::new();
+        let written = match sequence {
+            Some(sequence) => head.tcp(from.1, to.1, sequence, 1000).write(&mut frame, payload),
+            None => head.udp(from.1, to.1).write(&mut frame, payload),
+        };
+        written.expect("a frame");
+        self.frames.push((self.now, frame));
+        self.wait(1)
+    }
+
+    /// `how` is `compose::registration` or one of its like.
+    pub fn claim(
+        &mut self,
+        how: fn(&Claim<'_>, &mut Vec<u8>),
+        from: u8,
+        to: u8,
+        name: &str,
+        is_group: bool,
+    ) -> &mut Self {
+        let (name, scope, mut bytes) =
+            (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
+        let nb_flags = NbFlags::new(is_group, NodeType::H);
+        how(
+            &Claim {
+                id: 1,
+                name,
+                scope,
+                nb_flags,
+                address: ip(from),
+                ttl: 300_000,
+                broadcast: to == ALL,
+            },
+            &mut bytes,
+        );
+        self.udp((from, 137), (to, 137), &bytes)
+    }
+
+    pub fn register(&mut self, host: u8, name: &str) -> &mut Self {
+        self.claim(compose::registration, host, WINS, name, false)
+    }
+
+    pub fn query(&mut self, from: Place, to: u8, name: &str) -> &mut Self {
+        let mut bytes = Vec::new();
+        self.id = self.id.wrapping_add(1);
+        compose::query(
+            self.id,
+            &name.parse().expect("a name"),
+            &ScopeId::none(),
+            to == ALL,
+            &mut bytes,
+        );
+        self.udp(from, (to, 137), &bytes)
+    }
+
+    /// The last frame once more.
+    pub fn again(&mut self, after_millis: u64) -> &mut Self {
+        let (_, frame) = self.wait(after_millis).frames.last().expect("a frame").clone();
+        self.frames.push((self.now, frame));
+        self
+    }
+
+    /// To the last query, with a server's flags as Samba's hosts have them too; without hosts "no such name".
+    pub fn answer(&mut self, from: u8, to: Place, name: &str, found: &[u8]) -> &mut Self {
+        let (name, scope, mut bytes) =
+            (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
+        let entries = Vec::from_iter(
+            found.iter().map(|host| NbEntry { flags: NbFlags(0), address: ip(*host) }),
+        );
+        let (id, by) = (self.id, Responder::Server);
+        match found {
+            [] => compose::negative_query_response(
+                id,
+                by,
+                Rcode::NameError,
+                name,
+                scope,
+                Flags(0x0100),
+                &mut bytes,
+            ),
+            _ => compose::positive_query_response(id, by, name, scope, 0, &entries, &mut bytes),
+        }
+        self.udp((from, 137), to, &bytes)
+    }
+
+    /// Question and answer.
+    pub fn wins(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
+        self.query((client, 137), WINS, name).answer(WINS, (client, 137), name, found)
+    }
+
+    /// Question and answer.
+    pub fn dns(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
+        let (client, found) = ((client, 50_000), Vec::from_iter(found.iter().copied().map(ip)));
+        self.dns_message(client, (DNS, 53), name, None).dns_message(
+            (DNS, 53),
+            client,
+            name,
+            Some(&found),
+        )
+    }
+
+    /// A question, or with `found` its answer.
+    pub fn dns_message(
+        &mut self,
+        from: Place,
+        to: Place,
+        name: &str,
+        found: Option<&[Ipv4Addr]>,
+    ) -> &mut Self {
+        self.id = self.id.wrapping_add(found.is_none().into());
+        let kind = found.map_or(MessageType::Query, |_| MessageType::Response);
+        let (mut message, name) =
+            (Message::new(self.id, kind, OpCode::Query), Name::from_ascii(name).expect("a name"));
+        message.metadata.recursion_desired = true;
+        if found == Some(&[]) {
+            message.metadata.response_code = ResponseCode::NXDomain;
+        }
+        for address in found.unwrap_or_default() {
+            message.answers.push(Record::from_rdata(name.clone(), 60, RData::A((*address).into())));
+        }
+        message.queries.push(Query::query(name, RecordType::A));
+        self.udp(from, to, &message.to_vec().expect("a message"))
+    }
+
+    pub fn pcap(&self) -> Vec<u8> {
+        let mut writer = PcapWriter::new(Vec::new()).expect("a header");
+        for (time, frame) in &self.frames {
+            writer
+                .write_packet(&PcapPacket::new(*time, frame.len() as u32, frame))
+                .expect("a packet");
+        }
+        writer.into_writer()
+    }
+}

@@ -1,0 +1,50 @@
+//! Reading a capture costs memory for hosts and names, and none for packets.
+
+use crate::made_up::MadeUp;
+use crate::{alone, counting};
+use std::io::{Cursor, Read};
+use winstorm::traffic::TrafficDigest;
+
+const HEADER_LEN: usize = 24;
+const ROUNDS: usize = 50;
+
+/// A capture that is made while it is read, and notes the memory before each round of it.
+struct Rounds {
+    made: MadeUp,
+    round: Cursor<Vec<u8>>,
+    live: Vec<i64>,
+}
+
+impl Read for Rounds {
+    fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
+        if self.round.position() == self.round.get_ref().len() as u64 && self.live.len() < ROUNDS {
+            self.live.push(counting::live());
+            self.made.frames.clear();
+            for client in 10..40 {
+                self.made.register(client, "DESK#00").wins(client, "ERP#20", &[5]).dns(
+                    client,
+                    "erp.corp.example",
+                    &[],
+                );
+            }
+            self.round = Cursor::new(self.made.pcap().split_off(HEADER_LEN));
+        }
+        self.round.read(into)
+    }
+}
+
+#[test]
+fn memory_does_not_grow_with_packets() {
+    let _turn = alone();
+    let (made, mut digest) = (MadeUp::default(), TrafficDigest::default());
+    let mut file =
+        Rounds { round: Cursor::new(made.pcap()), made, live: Vec::with_capacity(ROUNDS) };
+    digest.capture("rounds", &mut file).expect("a capture");
+    let seen = digest.finish();
+    assert!(
+        seen.questions.len() == 30 && seen.questions.values().all(|it| it.times as usize == ROUNDS)
+    );
+    let grown = file.live[ROUNDS - 1] - file.live[5];
+    // The harness allocates a little beside the test.
+    assert!(grown < 2 * seen.files[0].packets as i64, "{grown} bytes for {:?}", seen.files);
+}

@@ -1,0 +1,235 @@
+//! The verdicts of `winstorm audit`, on made-up captures.
+
+use crate::made_up::{ALL, DNS, MadeUp, WINS, ip};
+use serde_json::{Value, json};
+use winstorm::audit::WinsAudit;
+use winstorm::dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
+use winstorm::traffic::{SeenTraffic, TrafficDigest};
+use winstorm::wire::name_service::compose;
+
+pub fn seen(files: &[&[u8]]) -> SeenTraffic {
+    let mut digest = TrafficDigest::default();
+    files.iter().for_each(|file| digest.capture("made-up", &mut &file[..]).expect("a capture"));
+    digest.finish()
+}
+
+pub fn audit(file: &[u8]) -> Value {
+    let mut text = String::new();
+    WinsAudit::new(&seen(&[file]), false).json(&mut |piece| text.push_str(piece));
+    serde_json::from_str(&text).expect("JSON")
+}
+
+fn each(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().expect("a list").iter()
+}
+
+/// The verdicts on the questions of host 10, or their rules of noise.
+fn verdicts(story: impl FnOnce(&mut MadeUp) -> &mut MadeUp) -> String {
+    let audit = audit(&story(&mut MadeUp::default()).pcap());
+    let questions = each(&audit["clients"])
+        .filter(|it| it["address"] == "10.0.0.10")
+        .flat_map(|it| each(&it["questions"]));
+    Vec::from_iter(questions.filter_map(|it| it["noise_rule"].as_str().or(it["verdict"].as_str())))
+        .join(" ")
+}
+
+const DESK: (u8, u16) = (10, 137);
+const ERP: &str = "erp.corp.example";
+
+#[test]
+fn a_name_is_judged_by_who_else_answers_it() {
+    let cases: [(&[u8], &[u8], &str); 6] = [
+        (&[5], &[5], "in-dns"),
+        (&[6, 5], &[5], "in-dns"),
+        (&[5], &[6], "differs"),
+        (&[5], &[], "only-wins"),
+        (&[], &[5], "in-dns"),
+        (&[], &[], "dead"),
+    ];
+    for (wins, dns, verdict) in cases {
+        assert_eq!(verdicts(|net| net.dns(10, ERP, dns).wins(10, "ERP#20", wins)), verdict);
+    }
+    assert_eq!(verdicts(|net| net.dns(11, ERP, &[5]).wins(10, "ERP#20", &[5])), "only-wins");
+    assert_eq!(verdicts(|net| net.dns(10, ERP, &[5]).wins(10, "ERP#1A", &[5])), "netbios-only");
+    assert_eq!(verdicts(|net| net.query(DESK, WINS, "ERP#20")), "no-answer-seen");
+    assert_eq!(verdicts(|net| net.answer(WINS, DESK, "ERP#20", &[5])), "only-wins");
+    assert_eq!(verdicts(|net| net.query(DESK, ALL, "ERP#20")), "broadcast-only");
+    assert_eq!(
+        verdicts(|net| net.query((10, 4000), ALL, "ERP#20").answer(5, (10, 4000), "ERP#20", &[5])),
+        "subnet-only"
+    );
+    for (port, name, to) in [(5355, "Erp", 10), (5353, "erp.local", ALL)] {
+        let said = verdicts(|net| {
+            net.wins(10, "ERP#20", &[5]).dns_message((10, port), (ALL, port), name, None);
+            net.dns_message((5, port), (to, port), name, Some(&[ip(5)]))
+        });
+        assert_eq!(said, "subnet-only");
+    }
+}
+
+#[test]
+fn dns_counts_at_any_time_but_only_under_a_suffix_of_the_client() {
+    assert_eq!(
+        verdicts(|net| net.dns(10, ERP, &[5]).wait(600_000).wins(10, "ERP#20", &[5])),
+        "in-dns"
+    );
+    assert_eq!(
+        verdicts(|net| net.dns(10, "A-very-long-host-name.corp.example", &[5]).wins(
+            10,
+            "A-VERY-LONG-HOS#20",
+            &[5]
+        )),
+        "in-dns"
+    );
+    for (wait, verdict) in [(7_200, "in-dns"), (60_000, "only-wins")] {
+        let said = verdicts(|net| {
+            net.dns(10, "erp.plant.example", &[5]).wait(wait).dns(10, ERP, &[]).wins(
+                10,
+                "ERP#20",
+                &[5],
+            )
+        });
+        assert_eq!(said, verdict);
+    }
+    let far = [[203, 0, 113, 7].into()];
+    let said = verdicts(|net| {
+        net.dns_message((DNS, 53), (10, 999), "mail.example.org", Some(&far)).wins(
+            10,
+            "MAIL#20",
+            &[5],
+        )
+    });
+    assert_eq!(said, "only-wins");
+}
+
+fn through_dns(net: &mut MadeUp, client: u8, port: u16) -> &mut MadeUp {
+    net.dns_message((client, 999), (DNS, 53), ERP, None);
+    net.query((DNS, port), WINS, "ERP#00").answer(WINS, (DNS, port), "ERP#00", &[5]);
+    net.dns_message((DNS, 53), (client, 999), ERP, Some(&[ip(5)]))
+}
+
+#[test]
+fn dependence_hides_behind_dns_servers_and_proxies() {
+    for port in [53, 50_123] {
+        assert_eq!(verdicts(|net| through_dns(net, 10, port)), "wins-through-dns");
+    }
+    assert_eq!(
+        verdicts(|net| net.dns(10, ERP, &[5]).wins(DNS, "ERP#00", &[5]).wins(10, "ERP#00", &[5])),
+        "in-dns"
+    );
+    let said = verdicts(|net| {
+        net.wins(9, "ERP#20", &[5]).query(DESK, ALL, "ERP#20").answer(9, DESK, "ERP#20", &[5])
+    });
+    assert_eq!(said, "wins-through-proxy");
+}
+
+#[test]
+fn each_rule_of_noise_is_named_and_spares_what_is_real() {
+    let cases = [
+        ("WPAD#00", "wpad", "wpad"),
+        ("ISATAP#00", "isatap", "isatap"),
+        ("LOCALHOST#20", "localhost", "localhost"),
+        ("TSCLIENT#00", "tsclient", "tsclient"),
+        ("JSPNRMPTGSBSSDI#52", "ras", "ras"),
+        ("CLUB#1D", "browsing", "browsing"),
+        ("DESK#00", "own-name", "own-name"),
+        ("WWW.EXAMPLE.ORG#00", "dotted", "only-wins"),
+        ("CLUB#1B", "browsing", "netbios-only"),
+        ("WORKGROUP#1C", "workgroup-1c", "netbios-only"),
+        ("CLUB#1C", "workgroup-1c", "netbios-only"),
+        ("DESK#1C", "computer-1c", "netbios-only"),
+        ("CORP#1C", "dead", "netbios-only"),
+    ];
+    for (name, unknown, known) in cases {
+        for (found, verdict) in [(&[][..], unknown), (&[5], known)] {
+            let said = verdicts(|net| {
+                net.register(10, "DESK#00")
+                    .claim(compose::registration, 10, WINS, "CLUB#00", true)
+                    .wins(10, name, found)
+            });
+            assert_eq!(said, verdict, "{name}");
+        }
+    }
+}
+
+#[test]
+fn servers_are_not_taken_for_random_letters() {
+    let asked = |names: &[&str], found: &[u8], wait| {
+        verdicts(|net| {
+            names
+                .iter()
+                .fold(net, |net, name| net.wins(10, &format!("{name}#00"), found).wait(wait))
+        })
+    };
+    let names = ["QXKVBNEWO", "ZJHGTRAPLM", "UWYCDFKQ", "FILESERVER", "EXCHANGE", "SQLPROD"];
+    assert_eq!(asked(&names[..4], &[], 0), "dead random-letters random-letters random-letters");
+    assert_eq!(asked(&names[..3], &[5], 0), "only-wins only-wins only-wins");
+    assert_eq!(asked(&names[..3], &[], 20_000), "dead dead dead");
+    assert_eq!(asked(&names[3..], &[], 0), "dead dead dead");
+}
+
+#[test]
+fn look_ups_are_counted_and_neither_repetitions_nor_challenges() {
+    let mut net = MadeUp::default();
+    net.register(10, "DESK#00").query((WINS, 137), 10, "DESK#00").answer(
+        10,
+        (WINS, 137),
+        "DESK#00",
+        &[10],
+    );
+    for _ in 0..2 {
+        net.query(DESK, WINS, "ERP#20").again(0).again(1500).query(DESK, ALL, "ERP#20").again(750);
+    }
+    let audit = audit(&net.pcap());
+    let question = &audit["clients"][0]["questions"][0];
+    assert_eq!(
+        [&question["lookups"], &question["packets"], &audit["files"][0]["duplicates"]],
+        [2, 8, 2]
+    );
+    assert_eq!((each(&audit["servers"]).count(), each(&audit["clients"]).count()), (1, 1));
+    assert_eq!(audit["todo"][0]["kind"], "silent-server");
+}
+
+#[test]
+fn an_announcement_tells_samba_though_it_claims_the_version_of_windows_7() {
+    let mut net = MadeUp::default();
+    net.udp((10, 138), (ALL, 138), &crate::wire_golden::browser::packets()[0]);
+    let client = &audit(&net.pcap())["clients"][0];
+    assert_eq!(json!([client["system"], client["system_by"]]), json!(["Samba", "announcement"]));
+}
+
+/// Something of everything.
+pub fn office() -> MadeUp {
+    let (mut net, mut bytes) = (MadeUp::default(), Vec::new());
+    let mut ack = DhcpMessage::request(MessageType::Inform, 1, HardwareAddress::ethernet([11; 6]))
+        .reply(MessageType::Ack);
+    ack.client = ip(11);
+    ack.options
+        .set_addresses(OptionCode::NetBiosNameServers, &[ip(WINS), ip(3)])
+        .set(OptionCode::NetBiosNodeType, &[2]);
+    ack.encode(312, &mut bytes);
+    net.udp((DNS, 67), (11, 68), &bytes)
+        .register(5, "ERP#20")
+        .register(10, "DESK#00")
+        .register(10, "BO KRAFT#03");
+    net.claim(compose::refresh, 10, WINS, "DESK#00", false).query(DESK, ALL, "WPAD#00");
+    net.dns(10, "press.corp.example", &[]).wins(10, "PRESS#20", &[6]).wins(
+        10,
+        "ANNA BERG#03",
+        &[7],
+    );
+    net.wins(10, "CAD_2#20", &[8]).dns(11, "press.plant.example", &[6]).wins(11, "PRESS#20", &[6]);
+    through_dns(&mut net, 12, 53).clone()
+}
+
+#[test]
+fn the_text_begins_with_the_answer_and_what_to_do_first() {
+    let mut text = String::new();
+    WinsAudit::new(&seen(&[&office().pcap()]), false)
+        .text(false, 100, &mut |line| text.push_str(line));
+    let page = include_str!("../../docs/audit.md");
+    assert!(
+        page.contains(&format!("made-up\n{text}```")),
+        "docs/audit.md shows another text than\n{text}END"
+    );
+}

@@ -1,0 +1,227 @@
+//! What `winstorm audit` reads and writes: forms of captures, damage, replication, recordings, the command.
+
+use crate::audit::{audit, office, seen};
+use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
+use crate::made_up::{MadeUp, WINS, ip};
+use pcap_file::DataLink;
+use pcap_file::pcapng::PcapNgWriter;
+use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
+use pcap_file::pcapng::blocks::interface_description::InterfaceDescriptionBlock;
+use winstorm::audit::WinsAudit;
+use winstorm::traffic::TrafficDigest;
+use winstorm::wire::ScopeId;
+use winstorm::wire::replication::{Message, OwnerRecord, ReplicaAddresses, ReplicaRecord};
+
+fn command(code: i32, file: &[u8], options: &[&str]) -> String {
+    let folder = Folder::new();
+    let path = folder.path().join("capture").display().to_string();
+    std::fs::write(&path, file).expect("written");
+    expect_exit(
+        code,
+        &Vec::from_iter(["audit", &path].iter().chain(options).map(ToString::to_string)),
+    )
+}
+
+#[track_caller]
+fn has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in\n{text}");
+}
+
+/// The frames go round interfaces of all kinds, in microseconds, and have wrong checksums.
+fn pcapng(net: &MadeUp) -> Vec<u8> {
+    let links: [(u32, Vec<u8>); 5] = [
+        (1, [&[2; 12][..], &[0x81, 0, 0, 7, 8, 0]].concat()),
+        (113, [&[0; 14][..], &[8, 0]].concat()),
+        (276, [&[8, 0][..], &[0; 18]].concat()),
+        (101, vec![]),
+        (0, vec![2, 0, 0, 0]),
+    ];
+    let mut writer = PcapNgWriter::new(Vec::new()).expect("a header");
+    for (link, _) in &links {
+        writer
+            .write_pcapng_block(InterfaceDescriptionBlock::new(DataLink::from(*link), 0))
+            .expect("written");
+    }
+    for ((time, frame), interface_id) in net.frames.iter().zip((0..5).cycle()) {
+        let data =
+            [&links[interface_id as usize].1[..], &frame[14..24], &[0, 0], &frame[26..]].concat();
+        let (timestamp, original_len) = (*time / 1000, data.len() as u32);
+        let block = EnhancedPacketBlock {
+            interface_id,
+            timestamp,
+            original_len,
+            data: data.into(),
+            options: vec![],
+        };
+        writer.write_pcapng_block(block).expect("written");
+    }
+    writer.into_inner()
+}
+
+#[test]
+fn every_form_of_capture_gives_the_same_audit() {
+    assert_eq!(audit(&pcapng(&office())), audit(&office().pcap()));
+}
+
+#[test]
+fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
+    let file = office().wins(10, "=1+2#20", &[8]).pcap();
+    for form in ["--all", "--json", "--csv"] {
+        let said = command(0, &file, &[form]);
+        assert!(
+            said.contains("(person 1)<03>") && !said.contains("ANNA") && !said.contains("KRAFT"),
+            "{said}"
+        );
+    }
+    let table = command(0, &file, &["--csv", "--persons"]);
+    has(&table, "ANNA BERG");
+    has(&table, ",'=1+2<20>,");
+    has(
+        &table,
+        "10.0.0.10,DESK,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,no such name,,,\n",
+    );
+}
+
+#[test]
+fn bad_files_are_told() {
+    has(&command(2, b"", &[]), "the file is empty");
+    has(&command(2, b"\x1f\x8b\x08\0", &[]), "unpack it");
+    has(&command(2, b"GMBU and more", &[]), "neither pcap nor pcapng");
+    has(&expect_exit(2, &["audit", "nowhere.pcap"].map(String::from)), "cannot read nowhere.pcap");
+    has(
+        &command(1, &MadeUp::default().dns(10, "erp.example", &[5]).pcap(), &[]),
+        "Nothing can be said",
+    );
+    let mut net = office();
+    for file in [net.pcap(), pcapng(&net)] {
+        has(&command(2, &file[..10], &[]), "header is cut off");
+        let said = command(0, &file[..file.len() - 9], &["--csv"]);
+        has(&said, &format!("cut off or damaged after {} packets", net.frames.len() - 1));
+        has(&said, "PRESS<20>,only-wins");
+    }
+    net.frames.iter_mut().for_each(|(_, frame)| frame.truncate(60));
+    has(
+        &command(1, &net.pcap(), &["--json"]),
+        &format!("{} packets not read: cut short", net.frames.len()),
+    );
+}
+
+#[test]
+fn no_damage_makes_it_panic() {
+    let (mut net, mut digest) = (office(), TrafficDigest::default());
+    net.frames.extend(pull(3).frames);
+    let mut damaged = MadeUp::default();
+    for (time, frame) in &net.frames {
+        for (at, bits) in (0..frame.len()).flat_map(|at| [(at, 1), (at, 0xF0)]) {
+            let mut frame = frame.clone();
+            frame[at] ^= bits;
+            damaged.frames.push((*time * at as u32, frame));
+        }
+    }
+    digest.capture("frames", &mut &damaged.pcap()[..]).expect("a capture");
+    let whole = pcapng(&net);
+    for at in 0..160 {
+        let mut file = whole[..800].to_vec();
+        file[at] ^= 0xFF;
+        let _ = digest.capture("blocks", &mut &file[..]);
+    }
+    let seen = digest.finish();
+    has(&seen.notes.concat(), "malformed");
+    WinsAudit::new(&seen, false).text(true, 20, &mut |_| {});
+}
+
+#[test]
+fn time_counts_once_and_without_jumps_and_a_shared_address_is_told() {
+    let [one, other] = ["NORTH#00", "SOUTH#00"]
+        .map(|name| MadeUp::default().register(10, name).again(5000).again(200_000_000_000).pcap());
+    let seen = seen(&[&one, &other]);
+    assert_eq!(seen.span.secs(), 5);
+    has(&seen.notes.concat(), "1 jump of the clock");
+    has(&seen.notes.concat(), "10.0.0.10 (NORTH and SOUTH)");
+}
+
+#[test]
+fn a_full_table_says_so_and_goes_on_with_what_it_has() {
+    let mut net = MadeUp::default();
+    for server in 1..1100u16 {
+        let (_, frame) = net.query((10, 137), WINS, "ERP#20").frames.last_mut().expect("a frame");
+        frame[31..33].copy_from_slice(&(server - 1).to_be_bytes());
+    }
+    let seen = seen(&[&net.wins(10, "ERP#20", &[5]).pcap()]);
+    assert_eq!(
+        (
+            seen.servers.len(),
+            seen.hosts[&ip(10)].wins_servers.len(),
+            seen.servers[&ip(WINS)].answers
+        ),
+        (1000, 12, 1)
+    );
+    has(&seen.notes.concat(), "WINS servers is full at 1,000");
+    has(&seen.notes.concat(), "of one host is full at 12");
+}
+
+/// Host 3 pulls so many records of owner 8, then of 9, in segments of 500 bytes.
+fn pull(records: u64) -> MadeUp {
+    let (mut net, ends, mut next) =
+        (MadeUp::default(), [(3, 2000), (WINS, 42)], [7, u32::MAX - 600]);
+    for owner in [8, 9] {
+        let record = |n| {
+            let name = format!("HOST-{owner}-{n}#20").parse().expect("a name");
+            ReplicaRecord {
+                replica: true,
+                ..ReplicaRecord::new(name, ScopeId::none(), n, ReplicaAddresses::Unique(ip(50)))
+            }
+        };
+        let request = Message::records_request(1, OwnerRecord::new(ip(owner), 1, 0));
+        for (side, message) in
+            [request, Message::records_response(1, (1..=records).map(record).collect())]
+                .iter()
+                .enumerate()
+        {
+            let mut bytes = Vec::new();
+            message.encode(&mut bytes);
+            for part in bytes.chunks(500) {
+                net.frame(ends[side], ends[1 - side], Some(next[side]), part);
+                next[side] = next[side].wrapping_add(part.len() as u32);
+            }
+        }
+    }
+    net
+}
+
+#[test]
+fn records_come_out_of_segments_in_any_order_and_a_lost_one_costs_its_message() {
+    let mut net = pull(40);
+    net.frames.swap(2, 3);
+    let whole = seen(&[&net.again(200).pcap()]);
+    let owners = Vec::from_iter(whole.records.values().map(|record| record.owner));
+    assert_eq!(owners, [[Some(ip(8)); 40], [Some(ip(9)); 40]].concat());
+    assert_eq!(whole.partners[&(ip(3), ip(WINS))].records, 80);
+    assert!(!whole.notes.concat().contains("TCP 42"));
+    for lost in [1, 2] {
+        let mut net = pull(40);
+        net.frames.remove(lost);
+        let rest = seen(&[&net.pcap()]);
+        assert!(
+            rest.records.len() == 40
+                && rest.records.values().all(|record| record.owner != Some(ip(8)))
+        );
+        has(&rest.notes.concat(), "(TCP 42) are missing");
+    }
+}
+
+#[test]
+fn a_recording_of_serve_is_audited_with_its_answers() {
+    let folder = Folder::new();
+    let recording = folder.path().join("recording").display().to_string();
+    let server = Server::start(address(231), &folder, &["--record", &recording, "--any-partner"]);
+    Client::new(address(232), &server).register("ERP", 0x20);
+    assert!(Client::new(address(233), &server).query("ERP", 0x20).is_some());
+    let (at, port) = (server.address.to_string(), server.replication().port().to_string());
+    expect_exit(0, &["pull", "--server", &at, "--port", &port].map(String::from));
+    assert_eq!(server.stop("TERM"), Some(0));
+    let said = expect_exit(0, &["audit".into(), recording]);
+    has(&said, &format!("only WINS answered (WINS {}", address(232)));
+    has(&said, &format!("pulls from {}", address(231)));
+    assert!(!said.contains("(0 records)") && !said.contains("TCP 42"), "{said}");
+}
