@@ -87,7 +87,7 @@ def office(capture, size, bulk):
         else:
             capture.refresh(address(n), f"DESK-{n}")
         if bulk:
-            capture.tcp(FILES, address(n % 50), 50100 + n % 50, bytes(1460))
+            capture.ip(FILES, address(n), 50, struct.pack(">II", 256 + n, capture.packets) + bytes(1472))
     return len(dependent)
 
 

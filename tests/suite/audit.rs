@@ -40,7 +40,7 @@ const ERP: &str = "erp.corp.example";
 fn a_name_is_judged_by_who_else_answers_it() {
     let cases: [(&[u8], &[u8], &str); 6] = [
         (&[5], &[5], "in-dns"),
-        (&[6, 5], &[5], "in-dns"),
+        (&[6, 5], &[7, 5], "in-dns"),
         (&[5], &[6], "differs"),
         (&[5], &[], "only-wins"),
         (&[], &[5], "in-dns"),
