@@ -220,12 +220,23 @@ fn parse_mapping(line: u32, word: &str, rest: &str) -> Result<LmhostsMapping, Lm
     let address = address.ok_or_else(|| LmhostsSkip::Address { line, word: word.to_string() })?;
     let (name, rest) = split_name(rest).map_err(other)?;
     let keywords = parse_keywords(rest).map_err(other)?;
-    let written: WrittenName = name.parse().map_err(|why| match why {
+    let written: WrittenName = with_long_escapes(name).parse().map_err(|why| match why {
         NameError::TooLong(..) | NameError::NotInPage(..) => LmhostsSkip::Name { line, why },
         why => other(LmhostsMistake::Name(why)),
     })?;
     let exact = written.suffix().is_some();
     Ok(LmhostsMapping { name: written.or(Suffix::SERVER), exact, address, keywords })
+}
+
+/// `\1b` is another way to write `\0x1b` (Q104576).
+fn with_long_escapes(name: &str) -> String {
+    let mut parts = name.split('\\');
+    let mut long = parts.next().unwrap_or_default().to_string();
+    for part in parts {
+        let is_short = part.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+        long.extend([if is_short { r"\0x" } else { r"\" }, part]);
+    }
+    long
 }
 
 /// The name with the suffix that stands right behind it, and what follows.
