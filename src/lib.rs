@@ -33,6 +33,7 @@ pub mod dhcp;
 pub mod dns;
 pub mod explore;
 mod faults;
+pub mod import;
 pub mod measure;
 pub mod nameserver;
 pub mod nbt;

@@ -1,0 +1,40 @@
+//! `browse.dat` of Samba's nmbd (measured on nmbd 4.17): roles of machines, without addresses.
+//!
+//! ```text
+//! "NAME" server-type "comment" "WORKGROUP"
+//! ```
+
+use super::fields::number_in;
+use super::lines::Objection;
+use crate::import::facts::{ClientFact, Export};
+use crate::wire::browse::ServerType;
+
+pub(super) fn is_typical(line: &str) -> bool {
+    split(line).is_some()
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    export.each_line(text, &[], |line, export| {
+        let (name, bits, workgroup) = split(line.text).ok_or("no entry of browse.dat")?;
+        if ServerType(bits).contains(ServerType::DOMAIN_ENUM) {
+            return Err(Objection::left_out("a workgroup, not a machine"));
+        }
+        export.clients.push(ClientFact {
+            at: export.cite(line),
+            name: Some(name.to_uppercase()),
+            workgroup: Some(workgroup.to_uppercase()),
+            server_type: Some(bits),
+            ..ClientFact::default()
+        });
+        Ok(())
+    });
+}
+
+/// Read from both ends, because quotes in the comment are not escaped.
+fn split(line: &str) -> Option<(&str, u32, &str)> {
+    let (name, rest) = line.strip_prefix('"')?.split_once("\" ")?;
+    let (bits, rest) = rest.split_once('"')?;
+    let (_, workgroup) = rest.strip_suffix('"')?.rsplit_once(" \"")?;
+    let bits = number_in(bits, 16).ok()?;
+    (!name.is_empty() && !workgroup.is_empty()).then_some((name, bits, workgroup))
+}

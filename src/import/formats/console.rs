@@ -1,0 +1,109 @@
+//! "Export List" of the WINS console (TechNet cc787269), with tabs, commas or semicolons.
+//!
+//! ```text
+//! name, [20h] word, address, state, x if static, owner, version, expiration
+//! ```
+//! Words and dates are in the console's language, and nothing is surely quoted: the bracket is the anchor.
+
+use super::fields::{self, address, at_bracket, contains_any};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{Export, RecordFact};
+use crate::wins::{MEMBERS_MAX, NameKind, RecordState};
+use crate::wire::{NetbiosName, Suffix, is_a_host};
+use std::collections::{BTreeMap, BTreeSet};
+
+const SEPARATORS: [char; 3] = ['\t', ',', ';'];
+
+pub(super) fn is_typical(line: &str) -> bool {
+    split(line).is_some() || line.trim_start_matches('"').starts_with("record name")
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let (mut is_first, mut places) = (true, BTreeMap::new());
+    export.each_line(text, &[], |line, export| {
+        let is_titles = std::mem::take(&mut is_first) && line.text.contains(SEPARATORS);
+        if is_titles && fields::addresses_in(line.text).next().is_none() {
+            return Ok(());
+        }
+        let row = row(line, export)?;
+        let key = (row.name, row.state, row.version);
+        if let Some(&place) = places.get(&key) {
+            return join(&mut export.records[place], row);
+        }
+        export.add_record(row)?;
+        places.insert(key, export.records.len() - 1);
+        Ok(())
+    });
+    mark_workgroups(&mut export.records);
+    export.remark_on_file(Objection::warning(
+        "the console lists only what its last search found: records may be missing",
+    ));
+}
+
+/// Name, suffix, and the cells from the word behind the bracket on.
+fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
+    let (before, suffix, rest) = at_bracket(line)?;
+    let before = before.trim_end_matches([' ', '"']);
+    let separator = before.chars().last().filter(|last| SEPARATORS.contains(last))?;
+    let name = &before[..before.len() - 1];
+    let name = name.strip_prefix('"').and_then(|name| name.strip_suffix('"')).unwrap_or(name);
+    Some((name, suffix, rest.split(separator).map(|cell| cell.trim_matches([' ', '"'])).collect()))
+}
+
+fn row(line: ExportLine, export: &mut Export) -> Understood<RecordFact> {
+    let (name, suffix, cells) = split(line.text).ok_or("no suffix such as [20h] follows a name")?;
+    let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
+    let is_addresses = |cell: &&str| cell.is_empty() || fields::addresses_in(cell).next().is_some();
+    let first = 1 + cells[1..].iter().position(is_addresses).ok_or("it has no address")?;
+    let count = cells[first..].iter().take_while(|cell| is_addresses(cell)).count();
+    let (listed, rest) = cells[first..].split_at(count);
+    let [state, rest @ ..] = rest else { return Err("fields are missing".into()) };
+    record.addresses = listed.iter().flat_map(|cell| fields::addresses_in(cell)).collect();
+    record.kind = kind(&record, &cells[0].to_lowercase());
+    let owner = rest.iter().position(|cell| address(cell).is_ok());
+    record.is_static = rest.first().is_some_and(|cell| cell.eq_ignore_ascii_case("x"));
+    record.owner = owner.and_then(|at| address(rest[at]).ok());
+    record.version = owner.and_then(|at| fields::number_in(rest.get(at + 1)?, 16).ok());
+    let unknown = Objection::guessed("the word for its state is not known: taken as active");
+    let state = export.note(line, fields::state_by_word(state).ok_or(unknown));
+    record.state = state.unwrap_or(RecordState::Active);
+    Ok(record)
+}
+
+/// The list has no column for the type.
+fn kind(record: &RecordFact, word: &str) -> NameKind {
+    let is_group = contains_any(word, &["group", "grup", "groep"])
+        || record.name == NetbiosName::MSBROWSE
+        || record.addresses.iter().any(|address| address.is_broadcast());
+    match record.name.suffix() {
+        Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,
+        Suffix::BROWSER_ELECTIONS => NameKind::Group,
+        _ if is_group && word.contains("internet") => NameKind::InternetGroup,
+        _ if is_group => NameKind::Group,
+        _ => NameKind::Unique,
+    }
+}
+
+/// A record with several addresses takes a row for each.
+fn join(record: &mut RecordFact, row: RecordFact) -> Understood {
+    for address in row.addresses.into_iter().filter(|&address| is_a_host(address)) {
+        if record.addresses.len() >= MEMBERS_MAX {
+            return Err("more addresses than a record holds".into());
+        } else if !record.addresses.contains(&address) {
+            record.addresses.push(address);
+        }
+    }
+    if record.kind == NameKind::Unique && record.addresses.len() > 1 {
+        record.kind = NameKind::Multihomed;
+    }
+    Ok(())
+}
+
+/// The name 00 of a domain is a group, whatever the language calls it.
+fn mark_workgroups(records: &mut [RecordFact]) {
+    let of_domains = records.iter().filter(|record| record.name.suffix().is_of_domain());
+    let groups: BTreeSet<_> = of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();
+    for record in records.iter_mut().filter(|record| groups.contains(&record.name)) {
+        record.kind = NameKind::Group;
+    }
+}

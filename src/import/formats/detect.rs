@@ -1,0 +1,153 @@
+//! Which format a file has, and which encoding.
+
+use super::lines::{Objection, lines};
+use super::{browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh};
+use super::{smb_conf, tdb, wins_dat, winsdmp, zone};
+use crate::import::facts::Export;
+use crate::registry::reg_file_text;
+use crate::wire::CodePage;
+use crate::wire::lmhosts::letters_of;
+use thiserror::Error;
+
+/// Lines of a file: enough for the LDIF of 300,000 records.
+const LINES_MAX: usize = 5_000_000;
+/// Lines that the format is told by, not counting comments.
+const SAMPLE: usize = 2_000;
+/// Bytes 4 to 7 of a database of the Extensible Storage Engine.
+const ESE_SIGNATURE: &[u8] = b"\xEF\xCD\xAB\x89";
+
+/// Why nothing was read from a file, and what to do. The file's name belongs before it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
+pub enum Unreadable {
+    /// Nothing but blanks and comments.
+    #[error("it is empty, or has only comments")]
+    Empty,
+    /// wins.mdb or dhcp.mdb.
+    #[error(
+        "it is a Jet database, such as wins.mdb, whose tables are not documented: start the WINS service \
+         and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for dhcp.mdb run \
+         `netsh dhcp server dump > dhcp.txt`"
+    )]
+    Database,
+    /// A TDB file without names and partners.
+    #[error(
+        "it is a database of Samba in which no WINS records or partners were found: take wins.ldb, \
+         wins_config.ldb or wins.dat, or what `ldbsearch -H FILE` prints"
+    )]
+    OtherTdb,
+    /// zip or gzip.
+    #[error("it is packed: unpack it, or save a spreadsheet as CSV")]
+    Packed,
+    /// More lines than any export has.
+    #[error("it has more than {LINES_MAX} lines: split it")]
+    TooLong,
+    /// None of the formats.
+    #[error(
+        "its format is not known; winstorm reads captures, WINSDMP lists, lists of the WINS console, \
+         `netsh wins` and `netsh dhcp` dumps and outputs, Export-DhcpServer, dhcpd.conf, dnsmasq.conf, \
+         LMHOSTS, zone files, `ipconfig /all`, wins.dat, wins.ldb, smb.conf and browse.dat: \
+         docs/formats.md says how to get each"
+    )]
+    Unknown,
+}
+
+/// Who writes files of a format.
+#[derive(Copy, Clone, PartialEq)]
+enum WrittenBy {
+    /// People, who may leave the last line open.
+    Hand,
+    /// A command, in the OEM code page.
+    Command,
+    /// A program with windows, in the ANSI code page.
+    Window,
+}
+
+/// Name, writer, whether a trimmed line in small letters is typical of it, and reader.
+type TextFormat = (&'static str, WrittenBy, fn(&str) -> bool, fn(&str, &mut Export));
+
+/// The one with the most typical lines is taken; of equals, the last.
+const FORMATS: [TextFormat; 13] = [
+    ("LMHOSTS file", WrittenBy::Hand, lmhosts::is_typical, lmhosts::read),
+    ("zone file", WrittenBy::Hand, zone::is_typical, zone::read),
+    ("dnsmasq configuration", WrittenBy::Hand, dnsmasq::is_typical, dnsmasq::read),
+    ("dhcpd.conf", WrittenBy::Hand, dhcpd::is_typical, dhcpd::read),
+    ("smb.conf", WrittenBy::Hand, smb_conf::is_typical, smb_conf::read),
+    ("ipconfig output", WrittenBy::Command, ipconfig::is_typical, ipconfig::read),
+    ("netsh text", WrittenBy::Command, netsh::is_typical, netsh::read),
+    ("list of the WINS console", WrittenBy::Window, console::is_typical, console::read),
+    ("WINSDMP list", WrittenBy::Command, winsdmp::is_typical, winsdmp::read),
+    ("browse.dat", WrittenBy::Command, browse_dat::is_typical, browse_dat::read),
+    ("wins.dat", WrittenBy::Hand, wins_dat::is_typical, wins_dat::read),
+    ("LDIF of Samba", WrittenBy::Command, ldb::is_typical, ldb::read),
+    ("Export-DhcpServer file", WrittenBy::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+];
+
+/// Reads a file that is no capture. Its `name` goes into every citation; it is looked at only to know
+/// `lmhosts.sam`, and a zone that does not name itself.
+///
+/// # Errors
+/// The file has none of the formats. Mistakes within a file are [`Export::remarks`].
+pub fn read(name: &str, bytes: &[u8]) -> Result<Export, Unreadable> {
+    let mut export = Export { file: name.into(), ..Export::default() };
+    if bytes.get(4..8) == Some(ESE_SIGNATURE) {
+        return Err(Unreadable::Database);
+    } else if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\x1F\x8B") {
+        return Err(Unreadable::Packed);
+    } else if bytes.starts_with(tdb::SIGNATURE) {
+        tdb::read(bytes, &mut export).ok_or(Unreadable::OtherTdb)?;
+    } else if export.base_name() == "lmhosts.sam" {
+        export.format = "LMHOSTS example";
+        export.remark_on_file(Objection::warning(
+            "ignored: this is Microsoft's example; Windows reads the file `lmhosts`, without an ending",
+        ));
+    } else {
+        read_text(bytes, &mut export)?;
+    }
+    export.remarks.sort_by_key(|remark| remark.at.line);
+    Ok(export)
+}
+
+fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), Unreadable> {
+    let mut text = letters_of(bytes);
+    if text.lines().nth(LINES_MAX).is_some() {
+        return Err(Unreadable::TooLong);
+    }
+    let (format, writer, _, reader) = format_of(&text)?;
+    let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
+    if !is_wide && std::str::from_utf8(bytes).is_err() {
+        export.remark_on_file(Objection::guessed(if is_ansi(bytes, writer) {
+            text = reg_file_text(bytes).into();
+            "it is not Unicode: read as Windows-1252"
+        } else {
+            "it is not Unicode: read in the OEM code page (--code-page)"
+        }));
+    }
+    export.format = format;
+    // Old editors end a file with ^Z.
+    let text = text.trim_end_matches(['\x1A', '\0']);
+    reader(text, export);
+    let is_open = writer != WrittenBy::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
+    if is_open && let Some(last) = lines(text).last() {
+        export.remark(last, Objection::warning("the file ends within this line: it may be cut"));
+    }
+    Ok(())
+}
+
+fn format_of(text: &str) -> Result<TextFormat, Unreadable> {
+    let is_said = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
+    let said = lines(text).map(|line| line.text).filter(is_said);
+    let sample: Vec<String> = said.take(SAMPLE).map(str::to_lowercase).collect();
+    let typical = |format: &TextFormat| sample.iter().filter(|line| format.2(line)).count();
+    let best = FORMATS.into_iter().max_by_key(typical).filter(|best| typical(best) > 0);
+    best.ok_or(if sample.is_empty() { Unreadable::Empty } else { Unreadable::Unknown })
+}
+
+/// Whether more bytes are letters in Windows-1252 than in a western OEM code page.
+fn is_ansi(bytes: &[u8], writer: WrittenBy) -> bool {
+    let page = CodePage::current();
+    let high = || bytes.iter().filter(|byte| !byte.is_ascii());
+    let oem = high().filter(|&&byte| page.decode(byte).is_some_and(char::is_alphabetic)).count();
+    let ansi = high().filter(|&&byte| char::from(byte) >= 'À').count();
+    let is_better = ansi > oem || ansi == oem && writer == WrittenBy::Window;
+    is_better && matches!(page.number(), 437 | 850 | 858)
+}

@@ -1,0 +1,135 @@
+//! What the configurations of all DHCP servers share: options by number (RFC 2132), scopes, reservations.
+
+use super::fields::{self, number};
+use super::lines::{ExportLine, Objection, Understood, place_of};
+use crate::base::SimDuration;
+use crate::import::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::import::facts::{ReservationFact, ScopeFact};
+use crate::net::Prefix;
+use crate::wire::name_service::NodeType;
+use crate::wire::{ScopeId, is_a_host};
+use std::net::Ipv4Addr;
+
+pub(super) const ROUTERS: u16 = 3;
+pub(super) const DNS_SERVERS: u16 = 6;
+pub(super) const DOMAIN: u16 = 15;
+pub(super) const VENDOR_OPTIONS: u16 = 43;
+pub(super) const WINS_SERVERS: u16 = 44;
+pub(super) const NODE_TYPE: u16 = 46;
+pub(super) const NETBIOS_SCOPE: u16 = 47;
+pub(super) const LEASE: u16 = 51;
+pub(super) const SEARCH_LIST: u16 = 119;
+/// Microsoft's vendor option, and its value for "off" (KB313314).
+const NETBIOS: u16 = 1;
+const NETBIOS_OFF: u32 = 2;
+/// Scopes of a server; each line may search them all.
+const SCOPES_MAX: usize = 10_000;
+
+/// Of an option that matters, but not for all.
+pub(super) const FOR_SOME: Objection =
+    Objection::warning("left out: it holds for a class of clients, and who is in it is not known");
+/// Of a superscope or a shared network.
+pub(super) const ONE_WIRE: Objection =
+    Objection::warning("subnets that share a wire are simulated apart");
+
+impl OptionFacts {
+    /// Sets an option of a `vendor` class, or with an empty one a standard option.
+    pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> Understood {
+        let first = || values.first().copied().ok_or("its value is missing");
+        let hosts = || -> Understood<Vec<Ipv4Addr>> {
+            Ok(fields::addresses(values)?
+                .into_iter()
+                .filter(|&address| is_a_host(address))
+                .collect())
+        };
+        match code {
+            NETBIOS if fields::contains_any(&vendor.to_lowercase(), &["microsoft", "msft"]) => {
+                self.netbios = Some(number::<u32>(first()?)? != NETBIOS_OFF);
+            }
+            _ if !vendor.is_empty() => return Err(Objection::NO_BEARING),
+            ROUTERS => self.router = hosts()?.first().copied(),
+            DNS_SERVERS => self.dns = Some(hosts()?),
+            DOMAIN => self.domain = Some(fields::dns_name(first()?)?),
+            WINS_SERVERS => self.wins = Some(hosts()?),
+            NODE_TYPE => {
+                let node_type = NodeType::from_number(number(first()?)?);
+                self.node_type = Some(node_type.ok_or("a node type is 1, 2, 4 or 8")?);
+            }
+            NETBIOS_SCOPE => {
+                let scope = ScopeId::written(first().unwrap_or_default());
+                self.netbios_scope = Some(scope.map_err(|_| "this is no NetBIOS scope")?);
+            }
+            LEASE if fields::is_among(first()?, "-1 4294967295 infinite") => {
+                self.lease = Some(SimDuration::MAX);
+            }
+            LEASE => self.lease = Some(fields::duration(first()?)?).filter(|time| !time.is_zero()),
+            VENDOR_OPTIONS
+                if matches!(first()?, "01:04:00:00:00:02" | "1:4:0:0:0:2" | "010400000002") =>
+            {
+                self.netbios = Some(false);
+            }
+            SEARCH_LIST => {
+                return Err(Objection::warning("a search list by DHCP is not simulated"));
+            }
+            _ => return Err(Objection::NO_BEARING),
+        }
+        Ok(())
+    }
+
+    /// Why an option of a class of clients is left out.
+    pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> Understood {
+        OptionFacts::default().set(vendor, code, values).and(Err(FOR_SOME))
+    }
+}
+
+impl Export {
+    pub(super) fn dhcp_server(
+        &mut self,
+        line: ExportLine,
+        machine: Option<&MachineRef>,
+    ) -> Understood<&mut DhcpServerFact> {
+        let at = self.cite(line);
+        let new = || DhcpServerFact { at, server: machine.cloned(), ..Default::default() };
+        let place = place_of(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
+        Ok(&mut self.dhcp[place])
+    }
+}
+
+impl DhcpServerFact {
+    /// A further scope, even if there is one of these addresses: whoever merges says so.
+    pub(super) fn add_scope(&mut self, at: Cite, subnet: Prefix) -> Understood<&mut ScopeFact> {
+        let place = self.scopes.len();
+        if place == SCOPES_MAX {
+            return Err("more scopes than any server has".into());
+        }
+        self.scopes.push(ScopeFact::new(at, subnet));
+        Ok(&mut self.scopes[place])
+    }
+
+    /// The latest scope that an address lies in.
+    pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> Understood<&mut ScopeFact> {
+        let scope = self.scopes.iter_mut().rfind(|scope| scope.subnet.contains(address));
+        scope.ok_or("the file has no scope of this address".into())
+    }
+
+    /// Adds a reservation, and returns its options.
+    pub(super) fn reserve(&mut self, at: Cite, address: Ipv4Addr, name: &str) -> &mut OptionFacts {
+        let (place, name) =
+            (self.reservations.len(), MachineRef::of(name).and_then(MachineRef::name));
+        self.reservations.push(ReservationFact { at, address, name, options: Default::default() });
+        &mut self.reservations[place].options
+    }
+}
+
+impl ScopeFact {
+    /// The addresses for hosts from one to another.
+    pub(super) fn range(&self, first: &str, last: &str) -> Understood<(Ipv4Addr, Ipv4Addr)> {
+        let (first, last) = (fields::address(first)?, fields::address(last)?);
+        if !self.subnet.contains(first) || !self.subnet.contains(last) {
+            return Err("the range is not within its subnet".into());
+        }
+        let lowest = Ipv4Addr::from(u32::from(self.subnet.network()) + 1);
+        let highest = Ipv4Addr::from(u32::from(self.subnet.broadcast()) - 1);
+        Ok((first.min(last).clamp(lowest, highest), first.max(last).clamp(lowest, highest)))
+    }
+}

@@ -1,0 +1,163 @@
+//! What `Export-DhcpServer` writes (Windows Server 2012 and later).
+
+use super::dhcp_options::LEASE;
+use super::fields::{self, address, number};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{DhcpServerFact, Export, OptionFacts};
+use roxmltree::{Document, Node};
+
+/// Elements within each other: an export has 10, and the parser calls itself for each.
+const NESTING_MAX: usize = 32;
+/// Elements that only hold others.
+const LISTS: &str =
+    "DHCPServer IPv4 Scopes OptionValues Reservations ExclusionRanges Policies Policy Leases";
+/// Elements that are read with the one they stand in.
+const FIELDS: &str = "ScopeId SubnetMask Name StartRange EndRange State LeaseDuration IPAddress";
+
+struct DhcpXml<'a> {
+    /// Where the lines end.
+    ends: Vec<usize>,
+    server: DhcpServerFact,
+    export: &'a mut Export,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    line.starts_with('<') && fields::contains_any(line, &["<dhcpserver", "<scopeid>", "<optionid>"])
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let Some((whole, is_cut)) = export.note(ExportLine::default(), closed(text)) else { return };
+    if is_cut {
+        export.remark_on_file(Objection::warning("it is cut: its end is missing"));
+    }
+    match Document::parse(&whole) {
+        Ok(document) => {
+            let ends = whole.match_indices('\n').map(|(at, _)| at).collect();
+            let server =
+                DhcpServerFact { at: export.cite(ExportLine::default()), ..Default::default() };
+            let (mut xml, mut options) = (DhcpXml { ends, server, export }, OptionFacts::default());
+            xml.children(document.root(), &mut options);
+            xml.export.dhcp.push(DhcpServerFact { options, ..xml.server });
+        }
+        Err(error) => {
+            let number = error.pos().row;
+            let text =
+                text.lines().nth(number.saturating_sub(1) as usize).unwrap_or_default().trim();
+            let line = ExportLine { number, text, is_indented: false };
+            export.remark(line, "the XML is damaged here: nothing of the file was read".into());
+        }
+    }
+}
+
+/// The text up to its last end tag, with those that it then lacks; and whether it lacked any.
+fn closed(text: &str) -> Understood<(String, bool)> {
+    let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
+    while let Some(start) = text[at..].find('<') {
+        let rest = &text[at + start + 1..];
+        let others = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>")];
+        let other = others.into_iter().find(|(begins, _)| rest.starts_with(begins));
+        let end = match other {
+            Some((begins, ends)) => rest[begins.len()..].find(ends).map(|end| end + begins.len()),
+            None => end_of_tag(rest),
+        };
+        let Some(tag) = end.map(|end| &rest[..end]) else { break };
+        at += start + tag.len() + "<>".len();
+        if tag.starts_with('/') {
+            open.pop();
+            kept = (at, open.clone());
+        } else if other.is_none() && !tag.ends_with('/') {
+            open.extend(tag.split_whitespace().next());
+        }
+        if open.len() > NESTING_MAX {
+            return Err("its elements are nested more deeply than in any export".into());
+        }
+    }
+    let lacking: String = kept.1.iter().rev().map(|name| format!("</{name}>")).collect();
+    Ok((format!("{}{lacking}", &text[..kept.0]), !lacking.is_empty()))
+}
+
+/// The first `>` outside quotes.
+fn end_of_tag(text: &str) -> Option<usize> {
+    let mut quote = None;
+    text.find(|letter| {
+        match quote {
+            None if matches!(letter, '"' | '\'') => quote = Some(letter),
+            Some(open) if open == letter => quote = None,
+            _ => {}
+        }
+        letter == '>' && quote.is_none()
+    })
+}
+
+fn texts<'a>(node: Node<'a, 'a>, name: &'static str) -> impl Iterator<Item = &'a str> {
+    let named = node.children().filter(move |child| child.tag_name().name() == name);
+    named.filter_map(|child| Some(child.text()?.trim()))
+}
+
+fn field<'a>(node: Node<'a, 'a>, name: &'static str) -> &'a str {
+    texts(node, name).next().unwrap_or_default()
+}
+
+impl DhcpXml<'_> {
+    fn children(&mut self, node: Node, options: &mut OptionFacts) {
+        for child in node.children().filter(Node::is_element) {
+            let number = self.ends.partition_point(|&end| end < child.range().start) as u32 + 1;
+            let text = format!("<{}>{}", child.tag_name().name(), field(child, "OptionId"));
+            let line = ExportLine { number, text: &text, is_indented: false };
+            let outcome = self.element(line, child, options);
+            self.export.note(line, outcome);
+        }
+    }
+
+    fn element(&mut self, line: ExportLine, node: Node, options: &mut OptionFacts) -> Understood {
+        let at = self.export.cite(line);
+        match node.tag_name().name() {
+            "Scope" => self.scope(line, node)?,
+            "OptionValue" => {
+                let (code, vendor) = (number(field(node, "OptionId"))?, field(node, "VendorClass"));
+                let values: Vec<&str> = texts(node, "Value").collect();
+                let is_policy = node.ancestors().any(|outer| outer.tag_name().name() == "Policy");
+                match is_policy || !field(node, "UserClass").is_empty() {
+                    true => OptionFacts::of_class(vendor, code, &values)?,
+                    false => options.set(vendor, code, &values)?,
+                }
+            }
+            "Reservation" => {
+                let (reserved, mut own) =
+                    (address(field(node, "IPAddress"))?, OptionFacts::default());
+                self.children(node, &mut own);
+                *self.server.reserve(at, reserved, field(node, "Name")) = own;
+            }
+            "IPRange" | "ExclusionRange" => {
+                let scope = self.server.scope_of(address(field(node, "StartRange"))?)?;
+                scope
+                    .excluded
+                    .push(scope.range(field(node, "StartRange"), field(node, "EndRange"))?);
+            }
+            "Lease" => return Err(Objection::left_out("leases are given anew in the simulation")),
+            name if fields::is_among(name, LISTS) => self.children(node, options),
+            name if fields::is_among(name, FIELDS) => {}
+            _ => return Err(Objection::NO_BEARING),
+        }
+        Ok(())
+    }
+
+    fn scope(&mut self, line: ExportLine, node: Node) -> Understood {
+        let subnet = fields::subnet(address(field(node, "ScopeId"))?, field(node, "SubnetMask"))?;
+        let scope = self.server.add_scope(self.export.cite(line), subnet)?;
+        scope.name = texts(node, "Name").next().map(str::to_string);
+        scope.active = !fields::is_among(field(node, "State"), "Inactive");
+        let range = scope.range(field(node, "StartRange"), field(node, "EndRange"));
+        scope.ranges.extend(self.export.note(line, range));
+        let mut options = OptionFacts::default();
+        if let Some(span) = texts(node, "LeaseDuration").next() {
+            // `8.00:00:00`; "for ever" is the longest span there is, and the only one with a fraction.
+            let units = span.replacen('.', "d", 1).replacen(':', "h", 1).replacen(':', "m", 1);
+            let lease = if units.contains('.') { "infinite" } else { &units };
+            self.export.note(line, options.set("", LEASE, &[lease]));
+        }
+        self.children(node, &mut options);
+        self.server.scope_of(subnet.network())?.options = options;
+        Ok(())
+    }
+}

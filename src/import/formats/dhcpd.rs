@@ -1,0 +1,269 @@
+//! `dhcpd.conf` of ISC's DHCP server (dhcpd.conf(5), dhcp-options(5)).
+//!
+//! Statements end in `;`, blocks stand in braces. A block's options hold for all in it, wherever they stand.
+
+use super::dhcp_options::{self as code, FOR_SOME};
+use super::fields::{self, address, before_comment, is_among, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::import::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Blocks within each other.
+const NESTING_MAX: usize = 32;
+const OPTIONS: [(&str, u16); 8] = [
+    ("routers", code::ROUTERS),
+    ("domain-name-servers", code::DNS_SERVERS),
+    ("domain-name", code::DOMAIN),
+    ("vendor-encapsulated-options", code::VENDOR_OPTIONS),
+    ("netbios-name-servers", code::WINS_SERVERS),
+    ("netbios-node-type", code::NODE_TYPE),
+    ("netbios-scope", code::NETBIOS_SCOPE),
+    ("domain-search", code::SEARCH_LIST),
+];
+/// Other statements, by the part of their first word before any hyphen.
+const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next server \
+    update use get ping one always boot lease local omapi failover subclass spawn set do db dynamic pid \
+    site stash adaptive dhcp infinite interface match vendor";
+
+/// Words up to a `;`, a brace, or the end of the file.
+struct DhcpdStatement<'a> {
+    line: ExportLine<'a>,
+    words: Vec<String>,
+    end: Option<char>,
+}
+
+/// What a block has said.
+#[derive(Default)]
+struct DhcpdBlock {
+    options: OptionFacts,
+    /// The name of a `host`.
+    host: String,
+    /// Whether it asks for the vendor class of Windows.
+    is_for_windows: bool,
+}
+
+struct DhcpdConf<'a> {
+    ahead: std::vec::IntoIter<DhcpdStatement<'a>>,
+    /// The option spaces that some clients are sent.
+    sent: BTreeSet<String>,
+    codes: BTreeMap<String, u16>,
+    /// Kept to the end, since a pool may stand before its subnet.
+    ranges: Vec<(ExportLine<'a>, String, String)>,
+    server: DhcpServerFact,
+    export: &'a mut Export,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    let first =
+        ["option ", "range ", "default-lease-time", "fixed-address", "host ", "shared-network"];
+    starts_with_any(line, &first) && line.contains([';', '{'])
+        || line.starts_with("subnet ") && line.contains("netmask")
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let all = statements(text);
+    let sending =
+        all.iter().filter(|s| s.words.first().is_some_and(|w| w == "vendor-option-space"));
+    let mut conf = DhcpdConf {
+        sent: sending.filter_map(|statement| statement.words.get(1).cloned()).collect(),
+        ahead: all.into_iter(),
+        codes: OPTIONS.iter().map(|&(name, code)| (name.to_string(), code)).collect(),
+        ranges: Vec::new(),
+        server: DhcpServerFact { at: export.cite(ExportLine::default()), ..Default::default() },
+        export,
+    };
+    let mut whole = DhcpdBlock::default();
+    while let Some(line) = conf.fill(&mut whole, 0) {
+        conf.export.remark(line, "this brace closes nothing".into());
+    }
+    for (line, first, last) in conf.ranges {
+        let outcome = address(&first).and_then(|within| {
+            let scope = conf.server.scope_of(within)?;
+            scope.range(&first, &last).map(|range| scope.ranges.push(range))
+        });
+        conf.export.note(line, outcome);
+    }
+    conf.export.dhcp.push(DhcpServerFact { options: whole.options, ..conf.server });
+}
+
+fn statements(text: &str) -> Vec<DhcpdStatement<'_>> {
+    let (mut all, mut open, mut first) = (Vec::new(), String::new(), None);
+    // The type in the definition of an option may stand in braces.
+    let mut is_definition = false;
+    for line in lines(text) {
+        let (mut quoted, mut escaped) = (false, false);
+        for letter in before_comment(line.text, '#').chars() {
+            quoted ^= letter == '"' && !escaped;
+            escaped = letter == '\\' && !escaped;
+            is_definition |= letter == '=' && open.starts_with("option");
+            if !quoted && (letter == ';' || matches!(letter, '{' | '}') && !is_definition) {
+                let (line, words) = (first.take().unwrap_or(line), fields::words(&open));
+                all.push(DhcpdStatement { line, words, end: Some(letter) });
+                (open, is_definition) = (String::new(), false);
+            } else if first.is_some() || !letter.is_whitespace() {
+                first.get_or_insert(line);
+                open.push(if letter == ',' && !quoted { ' ' } else { letter });
+            }
+        }
+        open.extend(first.map(|_| ' '));
+    }
+    all.extend(first.map(|line| DhcpdStatement { line, words: fields::words(&open), end: None }));
+    all
+}
+
+impl<'a> DhcpdConf<'a> {
+    /// Reads up to a closing brace, and returns its line.
+    fn fill(&mut self, block: &mut DhcpdBlock, depth: usize) -> Option<ExportLine<'a>> {
+        loop {
+            let DhcpdStatement { line, words, end } = self.ahead.next()?;
+            let words: Vec<&str> = words.iter().map(String::as_str).collect();
+            let outcome = match end {
+                Some('{') => self.block(line, &words, block, depth + 1),
+                _ if words.is_empty() => Ok(()),
+                Some(';') => self.statement(line, &words, block),
+                _ => Err("no semicolon ends it".into()),
+            };
+            self.export.note(line, outcome);
+            if end == Some('}') {
+                return Some(line);
+            }
+        }
+    }
+
+    /// Passes over the rest of a block.
+    fn skip(&mut self, why: Objection) -> Understood {
+        let mut depth = 1;
+        while depth > 0
+            && let Some(DhcpdStatement { end, .. }) = self.ahead.next()
+        {
+            depth += i64::from(end == Some('{')) - i64::from(end == Some('}'));
+        }
+        Err(why)
+    }
+
+    fn block(
+        &mut self,
+        line: ExportLine,
+        head: &[&str],
+        outer: &mut DhcpdBlock,
+        depth: usize,
+    ) -> Understood {
+        let (scopes, reservations) = (self.server.scopes.len(), self.server.reservations.len());
+        let kind = head.first().unwrap_or(&"").to_lowercase();
+        let mut block = DhcpdBlock { is_for_windows: names_windows(head), ..Default::default() };
+        match (kind.as_str(), head) {
+            _ if depth > NESTING_MAX => return self.skip("blocks are nested too deeply".into()),
+            ("subnet", [_, network, _, mask]) => {
+                let (at, subnet) = (self.export.cite(line), address(network));
+                let subnet = subnet.and_then(|network| fields::subnet(network, mask));
+                if let Err(why) =
+                    subnet.and_then(|subnet| self.server.add_scope(at, subnet).map(drop))
+                {
+                    return self.skip(why);
+                }
+            }
+            ("host", [_, name]) => block.host = name.to_string(),
+            _ if is_among(&kind, "shared-network group pool class subclass if elsif else") => {}
+            _ if is_among(&kind, "key zone failover on subnet6") => {
+                return self.skip(Objection::NO_BEARING);
+            }
+            _ => return self.skip("no known block of dhcpd.conf: nothing in it was read".into()),
+        }
+        if self.fill(&mut block, depth).is_none() {
+            self.export
+                .remark(line, Objection::warning("the block is not closed: the file may be cut"));
+        }
+        if is_among(&kind, "subnet host shared-network group") {
+            return self.hand_down(head, &block.options, scopes, reservations);
+        } else if block.options == OptionFacts::default() {
+            return Ok(());
+        } else if kind != "pool" && !block.is_for_windows {
+            return Err(FOR_SOME);
+        }
+        outer.options = block.options.or(&outer.options);
+        Err(Objection::guessed("its options are taken to hold for all clients around it"))
+    }
+
+    /// Gives a block's options to the scopes and reservations from these places on.
+    fn hand_down(
+        &mut self,
+        head: &[&str],
+        options: &OptionFacts,
+        scopes: usize,
+        reservations: usize,
+    ) -> Understood {
+        let scopes = &mut self.server.scopes[scopes..];
+        let reservations = &mut self.server.reservations[reservations..];
+        for scope in scopes.iter_mut() {
+            scope.options = scope.options.or(options);
+        }
+        match (head, scopes) {
+            (["shared-network", name], [only]) => only.name = Some(name.to_string()),
+            (["shared-network", ..], [_, _, ..]) => {
+                return Err(code::ONE_WIRE);
+            }
+            (_, []) if reservations.is_empty() && *options != OptionFacts::default() => {
+                return Err(FOR_SOME);
+            }
+            // Otherwise they have them from their scope.
+            (_, []) => {
+                reservations.iter_mut().for_each(|one| one.options = one.options.or(options))
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn statement(
+        &mut self,
+        line: ExportLine<'a>,
+        words: &[&str],
+        block: &mut DhcpdBlock,
+    ) -> Understood {
+        let first = words[0].to_lowercase();
+        match (first.as_str(), &words[1..]) {
+            ("option", [name, "code", code, ..]) => {
+                self.codes.insert(name.to_lowercase(), fields::number(code.trim_end_matches('='))?);
+            }
+            ("option", [name, values @ ..]) => {
+                let code = match self.codes.get(&name.to_lowercase()) {
+                    None if name.starts_with("netbios-n") => return Err("no known option".into()),
+                    code => *code.ok_or(Objection::NO_BEARING)?,
+                };
+                let vendor = match name.split_once('.') {
+                    None => "",
+                    Some((space, _)) if self.sent.contains(space) && values == ["2"] => "MSFT",
+                    Some(_) => return Err(Objection::NO_BEARING),
+                };
+                block.options.set(vendor, code, values)?;
+            }
+            ("default-lease-time", time) => block.options.set("", code::LEASE, time)?,
+            ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
+                [first, last] | [first @ last] => {
+                    self.ranges.push((line, first.to_string(), last.to_string()));
+                }
+                _ => return Err("a range has one address or two".into()),
+            },
+            ("fixed-address", reserved) => {
+                for reserved in fields::addresses(reserved)? {
+                    self.server.reserve(self.export.cite(line), reserved, &block.host);
+                }
+            }
+            ("server-identifier" | "local-address", [own]) => {
+                self.server.server = MachineRef::of(own)
+            }
+            ("match", condition) if names_windows(condition) => block.is_for_windows = true,
+            ("include", _) => return Err(Objection::INCLUDE),
+            _ if first.split('-').take(1).any(|part| is_among(part, OTHERS)) => {
+                return Err(Objection::NO_BEARING);
+            }
+            _ => return Err("no known statement of dhcpd.conf".into()),
+        }
+        Ok(())
+    }
+}
+
+fn names_windows(condition: &[&str]) -> bool {
+    let is_denied = condition.iter().any(|word| is_among(word, "not !="));
+    !is_denied && condition.iter().any(|word| word.contains("MSFT"))
+}

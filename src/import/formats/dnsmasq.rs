@@ -1,0 +1,200 @@
+//! The DHCP part of `dnsmasq.conf` (dnsmasq(8)).
+//!
+//! Ranges and hosts set tags, and options ask for them, in any order: so options are read last.
+
+use super::dhcp_options as code;
+use super::fields::{self, address, before_comment, is_among, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
+use std::collections::{BTreeMap, BTreeSet};
+
+const OPTIONS: [(&str, u16); 8] = [
+    ("option:router", code::ROUTERS),
+    ("option:dns-server", code::DNS_SERVERS),
+    ("option:domain-name", code::DOMAIN),
+    ("option:netbios-ns", code::WINS_SERVERS),
+    ("option:netbios-nodetype", code::NODE_TYPE),
+    ("option:netbios-scope", code::NETBIOS_SCOPE),
+    ("option:lease-time", code::LEASE),
+    ("option:domain-search", code::SEARCH_LIST),
+];
+/// In options, the machine that dnsmasq runs on.
+const THIS_MACHINE: &str = "0.0.0.0";
+
+#[derive(Default)]
+struct DnsmasqConf<'a> {
+    server: DhcpServerFact,
+    /// The places of the scopes, and of the reservations, that set a tag.
+    scopes: BTreeMap<&'a str, BTreeSet<usize>>,
+    reservations: BTreeMap<&'a str, BTreeSet<usize>>,
+    /// The tags of all Windows machines.
+    windows: BTreeSet<&'a str>,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    starts_with_any(line, &["dhcp-range", "dhcp-option", "dhcp-host"]) && line.contains('=')
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let (mut conf, mut options) = (DnsmasqConf::default(), Vec::new());
+    conf.server.at = export.cite(ExportLine::default());
+    export.each_line(text, &['#'], |line, export| {
+        let said = before_comment(line.text, '#');
+        let (key, value) = said.split_once('=').unwrap_or((said, ""));
+        let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
+        let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+        if !is_among(key.trim(), "dhcp-option dhcp-option-force") {
+            return conf.setting(export.cite(line), key.trim(), &parts);
+        }
+        options.push((line, parts));
+        Ok(())
+    });
+    for (line, parts) in options {
+        export.note(line, conf.option(&parts));
+    }
+    export.dhcp.push(conf.server);
+}
+
+/// `set:hall`, or as old versions wrote it.
+fn tag(part: &str) -> &str {
+    ["set:", "tag:", "net:"].iter().find_map(|prefix| part.strip_prefix(prefix)).unwrap_or(part)
+}
+
+fn is_lease(part: &str) -> bool {
+    part == "infinite" || fields::duration(part).is_ok()
+}
+
+impl<'a> DnsmasqConf<'a> {
+    fn setting(&mut self, at: Cite, key: &str, parts: &[&'a str]) -> Understood {
+        match (key, parts) {
+            ("dhcp-range", _) if !parts.iter().any(|part| part.contains("::")) => {
+                self.range(at, parts)?
+            }
+            ("dhcp-host", _) => self.host(at, parts)?,
+            ("dhcp-vendorclass", [set, class]) if class.starts_with("MSFT") => {
+                self.windows.insert(tag(set));
+            }
+            ("domain", [_]) => self.server.options.set("", code::DOMAIN, parts)?,
+            ("domain", _) => return Err(code::FOR_SOME),
+            ("listen-address", _) if self.server.server.is_none() => {
+                let mut own = parts.iter().filter(|part| address(part).is_ok());
+                self.server.server = own.find_map(|part| MachineRef::of(part));
+            }
+            _ if is_among(key, "conf-file conf-dir dhcp-hostsfile dhcp-optsfile") => {
+                return Err(Objection::INCLUDE);
+            }
+            _ if is_among(key, "address host-record cname addn-hosts") => {
+                return Err(Objection::warning(
+                    "the DNS side of dnsmasq is not read: import a zone file",
+                ));
+            }
+            _ if key.contains(|c: char| !c.is_ascii_alphanumeric() && c != '-')
+                || key.is_empty() =>
+            {
+                return Err("no setting of dnsmasq".into());
+            }
+            _ => return Err(Objection::NO_BEARING),
+        }
+        Ok(())
+    }
+
+    /// `[tags,]first,last or mode[,mask[,broadcast]][,lease]`
+    fn range(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
+        let (tags, rest) = parts.split_at(parts.iter().take_while(|p| address(p).is_err()).count());
+        let [first, last, rest @ ..] = rest else { return Err("a range has two addresses".into()) };
+        if *last == "proxy" {
+            return Err(Objection::NO_BEARING);
+        }
+        let (low, mask) = (address(first)?, rest.first().filter(|mask| address(mask).is_ok()));
+        let high = if *last == "static" { low } else { address(last)? };
+        let bits = (u32::from(low) ^ u32::from(high)).leading_zeros().min(24).to_string();
+        let subnet = fields::subnet(low, mask.copied().unwrap_or(&bits))?;
+        let known = self.server.scopes.iter().position(|scope| scope.subnet == subnet);
+        let place = known.unwrap_or(self.server.scopes.len());
+        if known.is_none() {
+            self.server.add_scope(at, subnet)?;
+        }
+        let scope = &mut self.server.scopes[place];
+        for &set in tags {
+            self.scopes.entry(tag(set)).or_default().insert(place);
+            scope.name = Some(tag(set).to_string());
+        }
+        if *last != "static" {
+            scope.ranges.push(scope.range(first, last)?);
+        }
+        let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&"1h");
+        scope.options.set("", code::LEASE, &[lease])?;
+        mask.map(drop)
+            .ok_or(Objection::guessed("no mask is given: 24 bits, or as few as the range needs"))
+    }
+
+    /// Hardware addresses, tags, an address, a name and a lease, in any order.
+    fn host(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
+        let reserved = parts.iter().find_map(|part| address(part).ok());
+        let reserved = reserved.ok_or(Objection::left_out("a host without a fixed address"))?;
+        for &set in parts.iter().filter(|part| starts_with_any(part, &["set:", "net:"])) {
+            self.reservations.entry(tag(set)).or_default().insert(self.server.reservations.len());
+        }
+        let name = parts.iter().rfind(|p| !p.contains(':') && address(p).is_err() && !is_lease(p));
+        let options = self.server.reserve(at, reserved, name.unwrap_or(&""));
+        let lease = parts.iter().find(|part| is_lease(part));
+        lease.map_or(Ok(()), |lease| options.set("", code::LEASE, &[lease]))
+    }
+
+    /// `[tags,][vendor:class,]number or option:name[,values]`
+    fn option(&mut self, parts: &[&str]) -> Understood {
+        let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
+        let place = parts.iter().position(is_option).ok_or("it names no option")?;
+        let named =
+            OPTIONS.iter().find(|(name, _)| is_among(parts[place], name)).map(|known| known.1);
+        let code = named.or(parts[place].parse().ok()).ok_or(Objection::NO_BEARING)?;
+        let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
+        let (vendors, mut tags): (Vec<&str>, Vec<&str>) =
+            parts[..place].iter().copied().partition(is_vendor);
+        tags.retain(|asked| !self.windows.contains(tag(asked)));
+        let (own, guess) = self.own_address();
+        let given = &parts[place + 1..];
+        // A number may end in a letter for its width.
+        let bare = given.iter().map(|&value| match value.strip_suffix(['i', 's', 'b']) {
+            Some(digits) if digits.parse::<u32>().is_ok() => digits,
+            _ if value == THIS_MACHINE => &own,
+            _ => value,
+        });
+        let mut said = OptionFacts::default();
+        said.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
+        match tags[..] {
+            [] => self.server.options = said.or(&self.server.options),
+            [asked] => self.give(tag(asked), &said)?,
+            _ => return Err(code::FOR_SOME),
+        }
+        if given.contains(&THIS_MACHINE) { guess } else { Ok(()) }
+    }
+
+    fn give(&mut self, tag: &str, said: &OptionFacts) -> Understood {
+        let (scopes, reservations) = (self.scopes.get(tag), self.reservations.get(tag));
+        for &place in scopes.into_iter().flatten() {
+            self.server.scopes[place].options = said.or(&self.server.scopes[place].options);
+        }
+        for &place in reservations.into_iter().flatten() {
+            self.server.reservations[place].options =
+                said.or(&self.server.reservations[place].options);
+        }
+        scopes.or(reservations).map(drop).ok_or(code::FOR_SOME)
+    }
+
+    /// The address of this machine, and what is to be said where it is used.
+    fn own_address(&self) -> (String, Understood) {
+        match (&self.server.server, self.server.scopes.first()) {
+            (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),
+            (_, Some(scope)) => {
+                let own = std::net::Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
+                let why = "it means dnsmasq's own machine: taken as the first address of the first subnet";
+                (own.to_string(), Err(Objection::guessed(why)))
+            }
+            _ => {
+                let why = "it means dnsmasq's own machine, which no `listen-address` names";
+                (THIS_MACHINE.to_string(), Err(Objection::warning(why)))
+            }
+        }
+    }
+}

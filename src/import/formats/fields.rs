@@ -1,0 +1,184 @@
+//! Fields that several formats have: words, numbers, addresses, names, states.
+
+use super::lines::Understood;
+use crate::base::{SimDuration, WallTime};
+use crate::net::Prefix;
+use crate::wins::RecordState;
+use crate::wire::{CodePage, NetbiosName, ScopeId, Suffix};
+use std::net::Ipv4Addr;
+
+/// The words of a line. Quotes hold a word together and are dropped; braces do and are kept.
+pub(super) fn words(text: &str) -> Vec<String> {
+    let (mut all, mut word) = (Vec::new(), None::<String>);
+    let (mut quoted, mut braced) = (false, false);
+    for letter in text.chars() {
+        if letter.is_whitespace() && !quoted && !braced {
+            all.extend(word.take());
+            continue;
+        }
+        quoted ^= letter == '"';
+        if !quoted && matches!(letter, '{' | '}') {
+            braced = letter == '{';
+        }
+        word.get_or_insert_default().extend((letter != '"').then_some(letter));
+    }
+    all.extend(word);
+    all
+}
+
+/// What stands before the first `mark` outside quotes.
+pub(super) fn before_comment(text: &str, mark: char) -> &str {
+    let (mut quoted, mut escaped) = (false, false);
+    let end = text.find(|letter| {
+        quoted ^= letter == '"' && !escaped;
+        escaped = letter == '\\' && !escaped;
+        letter == mark && !quoted
+    });
+    text[..end.unwrap_or(text.len())].trim_end()
+}
+
+pub(super) fn starts_with_any(text: &str, beginnings: &[&str]) -> bool {
+    beginnings.iter().any(|beginning| text.starts_with(beginning))
+}
+
+pub(super) fn contains_any(text: &str, parts: &[&str]) -> bool {
+    parts.iter().any(|part| text.contains(part))
+}
+
+/// Whether a word is in a list of words with blanks between them.
+pub(super) fn is_among(word: &str, list: &str) -> bool {
+    list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
+}
+
+/// Decimal, or hexadecimal after `0x`.
+pub(super) fn number<T: TryFrom<u64>>(word: &str) -> Understood<T> {
+    match word.trim().strip_prefix("0x") {
+        Some(digits) => number_in(digits, 16),
+        None => number_in(word, 10),
+    }
+}
+
+pub(super) fn number_in<T: TryFrom<u64>>(word: &str, radix: u32) -> Understood<T> {
+    let number = u64::from_str_radix(word.trim(), radix).map_err(|_| "a number was expected")?;
+    T::try_from(number).map_err(|_| "a number is too large".into())
+}
+
+/// A code of two bits: type, state or node type.
+pub(super) fn two_bits(word: &str) -> Understood<u8> {
+    number(word).ok().filter(|code| *code < 4).ok_or("a code from 0 to 3 was expected".into())
+}
+
+/// A version id from its halves.
+pub(super) fn version(high: &str, low: &str, radix: u32) -> Understood<u64> {
+    Ok(u64::from(number_in::<u32>(high, radix)?) << 32 | u64::from(number_in::<u32>(low, radix)?))
+}
+
+/// Seconds, or numbers with units: `1h30m`.
+pub(super) fn duration(word: &str) -> Understood<SimDuration> {
+    const UNITS: [(char, u32); 5] =
+        [('s', 1), ('m', 60), ('h', 3600), ('d', 86400), ('w', 604_800)];
+    let mut sum = None::<u32>;
+    for part in word.to_lowercase().split_inclusive(char::is_alphabetic) {
+        let unit = UNITS.iter().find_map(|&(unit, size)| Some((part.strip_suffix(unit)?, size)));
+        let (digits, size) = unit.unwrap_or((part, 1));
+        sum = Some(number::<u32>(digits)?.saturating_mul(size).saturating_add(sum.unwrap_or(0)));
+    }
+    Ok(SimDuration::from_secs(sum.ok_or("a time was expected")?.into()))
+}
+
+/// From seconds since 1970; none for the ways of writing "never" (Q120756).
+pub(super) fn stamp(seconds: i64) -> Option<WallTime> {
+    let is_a_date = |seconds: &u32| ![0, i32::MAX as u32, u32::MAX].contains(seconds);
+    let seconds = u32::try_from(seconds).ok().filter(is_a_date)?;
+    Some(WallTime(SimDuration::from_secs(seconds.into()).nanos()))
+}
+
+pub(super) fn address(word: &str) -> Understood<Ipv4Addr> {
+    word.trim().parse().map_err(|_| "an IPv4 address was expected".into())
+}
+
+pub(super) fn addresses<T: AsRef<str>>(words: &[T]) -> Understood<Vec<Ipv4Addr>> {
+    words.iter().map(|word| address(word.as_ref())).collect()
+}
+
+/// The addresses that stand anywhere in a text.
+pub(super) fn addresses_in(text: &str) -> impl Iterator<Item = Ipv4Addr> {
+    text.split(|c: char| !c.is_ascii_digit() && c != '.').filter_map(|word| word.parse().ok())
+}
+
+/// The subnet of an address, by a mask or a number of bits.
+pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> Understood<Prefix> {
+    let bits = match address(mask).map(u32::from) {
+        Ok(mask) => (mask.leading_ones() == mask.count_ones()).then_some(mask.count_ones() as u8),
+        Err(_) => number(mask).ok(),
+    };
+    let subnet = bits.and_then(|bits| Prefix::new(within, bits));
+    subnet.ok_or("a mask of 8 to 30 bits was expected".into())
+}
+
+/// A name of exactly these letters: names that look broken are valid (Q194338).
+pub(super) fn name(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
+    raw_name(&oem(text.trim_end_matches(' '))?, suffix)
+}
+
+/// A name that its server puts in capitals.
+pub(super) fn name_in_capitals(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
+    let capitals = name(text, suffix)?.as_bytes().map(|byte| CodePage::current().upper(byte));
+    Ok(NetbiosName::from_bytes(capitals).with_suffix(suffix))
+}
+
+pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> Understood<NetbiosName> {
+    if !(1..=15).contains(&bytes.len()) {
+        return Err("a name has 1 to 15 characters".into());
+    }
+    // Lists show its control characters as dots or hyphens, or not at all.
+    if suffix == NetbiosName::MSBROWSE.suffix() && bytes.windows(12).any(|w| w == b"__MSBROWSE__") {
+        return Ok(NetbiosName::MSBROWSE);
+    }
+    let mut padded = [b' '; 16];
+    padded[..bytes.len()].copy_from_slice(bytes);
+    Ok(NetbiosName::from_bytes(padded).with_suffix(suffix))
+}
+
+fn oem(text: &str) -> Understood<Vec<u8>> {
+    let bytes: Option<Vec<u8>> = text.chars().map(|c| CodePage::current().encode(c)).collect();
+    bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
+}
+
+/// A NetBIOS scope of exactly these letters.
+pub(super) fn scope(text: &str) -> Understood<ScopeId> {
+    ScopeId::new(&oem(text)?).map_err(|_| "this is no NetBIOS scope".into())
+}
+
+/// What stands before `[20h]`, the suffix, and what follows.
+pub(super) fn at_bracket(text: &str) -> Option<(&str, Suffix, &str)> {
+    text.match_indices('[').find_map(|(at, _)| {
+        let suffix = number_in(text.get(at + 1..at + 3)?, 16).ok()?;
+        let rest = text[at + 3..].strip_prefix(['h', 'H'])?.strip_prefix(']')?;
+        Some((&text[..at], Suffix(suffix), rest))
+    })
+}
+
+pub(super) fn state_by_code(word: &str) -> Understood<RecordState> {
+    RecordState::from_code(number(word)?).ok_or("a state from 0 to 2 was expected".into())
+}
+
+/// A state by its English word, or by a likely translation: none is documented.
+pub(super) fn state_by_word(word: &str) -> Option<RecordState> {
+    let stems: [(RecordState, &[&str]); 3] = [
+        (RecordState::Active, &["acti", "aktiv", "attiv", "ativ"]),
+        (RecordState::Released, &["releas", "freigeg", "libér", "liber", "rilasc", "vrijgeg"]),
+        (RecordState::Tombstone, &["tombston", "extinct", "veraltet", "désactiv", "desechad"]),
+    ];
+    let word = word.to_lowercase();
+    stems.into_iter().find(|(_, stems)| starts_with_any(&word, stems)).map(|(state, _)| state)
+}
+
+/// A name of DNS in small letters, without its final dot.
+pub(super) fn dns_name(text: &str) -> Understood<String> {
+    let name = text.trim().trim_end_matches('.').to_lowercase();
+    let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_letter);
+    let is_name = name.len() <= 253 && name.split('.').all(is_label);
+    is_name.then_some(name).ok_or("a DNS name of letters, digits and hyphens was expected".into())
+}

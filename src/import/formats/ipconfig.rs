@@ -1,0 +1,161 @@
+//! What `ipconfig /all` prints, of one machine or of several one after another.
+//!
+//! Labels are known by parts of words in English, German, French and Spanish, without the letters that a
+//! wrong code page spoils.
+
+use super::dhcp_options::NETBIOS_SCOPE;
+use super::fields::{self, addresses_in, contains_any, dns_name, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{ClientFact, Export, MachineRef};
+use crate::wire::is_a_host;
+use crate::wire::name_service::NodeType;
+
+#[derive(Copy, Clone, PartialEq)]
+enum IpconfigLabel {
+    HostName,
+    NodeType,
+    Proxy,
+    Wins,
+    Scope,
+    Netbios,
+    Search,
+    Suffix,
+    Dns,
+    Dhcp,
+    Mask,
+    Gateway,
+    Address,
+    Other,
+}
+
+/// The first that fits counts.
+const LABELS: [(IpconfigLabel, &[&str]); 15] = [
+    (IpconfigLabel::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
+    (IpconfigLabel::HostName, &["host", "nom de l'h"]),
+    (IpconfigLabel::NodeType, &["node", "knoten", "type de n", "nodo"]),
+    (IpconfigLabel::Proxy, &["proxy"]),
+    (IpconfigLabel::Wins, &["wins"]),
+    (IpconfigLabel::Scope, &["scope", "bereich", "tendue"]),
+    (IpconfigLabel::Netbios, &["netbios"]),
+    (IpconfigLabel::Search, &["list"]),
+    (IpconfigLabel::Suffix, &["suf"]),
+    (IpconfigLabel::Dns, &["dns"]),
+    (IpconfigLabel::Other, &["serv", "descri", "beschr", "lease", "bail", "conces", "medi", "dia"]),
+    (IpconfigLabel::Dhcp, &["dhcp"]),
+    (IpconfigLabel::Mask, &["mask", "masque", "scara"]),
+    (IpconfigLabel::Gateway, &["gateway", "passerelle", "puerta"]),
+    (IpconfigLabel::Address, &["ipv4", "ip ad", "ip-ad", " ip"]),
+];
+
+/// What the lines before have said.
+#[derive(Default)]
+struct IpconfigPage {
+    /// For values on lines of their own.
+    label: Option<IpconfigLabel>,
+    /// Of the adapter that is being shown.
+    by_dhcp: Option<bool>,
+    has_address: bool,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    line.contains(". . :") || line.contains(". .:")
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let mut page = IpconfigPage::default();
+    export.each_line(text, &[], |line, export| page.line(line, export));
+}
+
+fn is_on(value: &str) -> bool {
+    starts_with_any(value, &["y", "j", "oui", "s", "enabled", "aktiv", "activ", "habilit"])
+}
+
+impl IpconfigPage {
+    fn line(&mut self, line: ExportLine, export: &mut Export) -> Understood {
+        let small = line.text.to_lowercase() + " ";
+        let is_label = |label: &str| line.is_indented || label.contains(". .");
+        let value = match small.split_once(": ").filter(|(label, _)| is_label(label)) {
+            Some((label, value)) => {
+                self.label =
+                    LABELS.iter().find(|known| contains_any(label, known.1)).map(|known| known.0);
+                value.trim()
+            }
+            None if line.is_indented => small.trim(),
+            None if small.ends_with(": ") || contains_any(&small, &["windows", "ipconfig"]) => {
+                *self = IpconfigPage::default();
+                return Ok(());
+            }
+            None => return Err("no line of ipconfig".into()),
+        };
+        let label = self.label.ok_or("the label is not known in this language")?;
+        if label == IpconfigLabel::HostName || export.clients.is_empty() {
+            export.clients.push(ClientFact { at: export.cite(line), ..Default::default() });
+        }
+        match export.clients.last_mut().filter(|_| !value.is_empty()) {
+            Some(machine) => self.value(label, value, machine),
+            None => Ok(()),
+        }
+    }
+
+    fn value(&mut self, label: IpconfigLabel, value: &str, machine: &mut ClientFact) -> Understood {
+        let host = addresses_in(value).find(|&host| is_a_host(host) && !host.is_link_local());
+        let host = host.ok_or(Objection::left_out("no IPv4 address of a host"));
+        let options = &mut machine.options;
+        match label {
+            IpconfigLabel::HostName => {
+                machine.name = MachineRef::of(value).and_then(MachineRef::name)
+            }
+            IpconfigLabel::NodeType => options.node_type = Some(node_type(value)?),
+            IpconfigLabel::Proxy => machine.is_proxy = is_on(value),
+            IpconfigLabel::Wins | IpconfigLabel::Dns => {
+                let own = machine.addresses.first().map(|own| own.0);
+                let host = host.map(|host| own.filter(|_| host.is_loopback()).unwrap_or(host))?;
+                let list =
+                    if label == IpconfigLabel::Wins { &mut options.wins } else { &mut options.dns };
+                let list = list.get_or_insert_default();
+                if !list.contains(&host) {
+                    list.push(host);
+                }
+            }
+            IpconfigLabel::Scope => options.set("", NETBIOS_SCOPE, &[value])?,
+            // Tunnels have it off, and one adapter with it is enough.
+            IpconfigLabel::Netbios
+                if self.has_address && (is_on(value) || machine.addresses.len() == 1) =>
+            {
+                options.netbios = Some(is_on(value));
+            }
+            IpconfigLabel::Search => machine.search.push(dns_name(value)?),
+            IpconfigLabel::Suffix if options.domain.is_none() => {
+                options.domain = Some(dns_name(value)?)
+            }
+            IpconfigLabel::Dhcp => self.by_dhcp = Some(is_on(value)),
+            IpconfigLabel::Gateway if options.router.is_none() => options.router = Some(host?),
+            IpconfigLabel::Address => {
+                machine.addresses.push((host?, None));
+                (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
+                // With /all, which shows the name, no line of WINS means that there is no server.
+                if machine.name.is_some() {
+                    options.wins.get_or_insert_default();
+                }
+            }
+            IpconfigLabel::Mask if self.has_address => {
+                if let Some((own, subnet)) = machine.addresses.last_mut() {
+                    *subnet = Some(fields::subnet(*own, value)?);
+                }
+            }
+            _ => return Err(Objection::NO_BEARING),
+        }
+        Ok(())
+    }
+}
+
+fn node_type(value: &str) -> Understood<NodeType> {
+    let words: [(NodeType, &[&str]); 4] = [
+        (NodeType::H, &["brid"]),
+        (NodeType::B, &["broadcast", "diffusion", "difusi"]),
+        (NodeType::P, &["peer", "point", "homologue", "punto"]),
+        (NodeType::M, &["mix", "gemischt"]),
+    ];
+    let known = words.iter().find(|known| contains_any(value, known.1));
+    known.map(|known| known.0).ok_or(Objection::guessed("no known node type: the default is taken"))
+}

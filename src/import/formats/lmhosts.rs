@@ -1,0 +1,77 @@
+//! LMHOSTS files of Windows and of Samba, as [`crate::wire::lmhosts`] reads them.
+//!
+//! `NAME#20` is a suffix to Samba and a comment to Windows; a file with keywords is one of Windows.
+
+use super::fields::{address, contains_any};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::import::facts::Export;
+use crate::wire::Suffix;
+use crate::wire::lmhosts::{LmhostsLine, LmhostsMistake, LmhostsSkip, misread, read_lines};
+
+const KEYWORDS: [&str; 6] = ["#PRE", "#DOM:", "#MH", "#SG:", "#NOFNR", "#INCLUDE"];
+
+pub(super) fn is_typical(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    let has_address = words.next().is_some_and(|word| address(word).is_ok());
+    let has_name = words.next().is_some_and(|word| !word.starts_with('-'));
+    has_address && has_name || line.starts_with("#include") && !line.contains('<')
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let is_said = |line: &ExportLine| is_typical(&line.text.to_lowercase());
+    let of_windows = lines(text).filter(is_said).any(|line| contains_any(line.text, &KEYWORDS));
+    export.each_line(text, &[], |line, export| {
+        entry(line, of_windows, export)?;
+        match misread(line.text, true) {
+            None => Ok(()),
+            Some(_) => Err(Objection::warning(
+                "Windows does not read this as it is meant: keywords need capitals, and a suffix \
+                 needs exactly 15 characters before it (Q150800)",
+            )),
+        }
+    });
+}
+
+fn parsed(line: &str) -> Option<Result<LmhostsLine, LmhostsSkip>> {
+    Some(read_lines(line.as_bytes()).ok()?.pop()?.1)
+}
+
+fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> Understood {
+    let mut read = parsed(line.text);
+    if let Some(Err(LmhostsSkip::Other(error))) = &read
+        && matches!(error.mistake, LmhostsMistake::Trailing(_))
+        && !line.text.contains(['"', '\''])
+    {
+        let mut words = line.text.split_whitespace();
+        let mut kept: Vec<&str> = words.by_ref().take(2).collect();
+        kept.extend(words.skip_while(|word| !word.starts_with('#')));
+        read = parsed(&kept.join(" "));
+        export.remark(line, Objection::warning("only the first word is the name"));
+    }
+    let mut mapping = match read {
+        None | Some(Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate)) => return Ok(()),
+        Some(Ok(LmhostsLine::Include(_))) => return Err(Objection::INCLUDE),
+        Some(Ok(LmhostsLine::Mapping(mapping))) => mapping,
+        Some(Err(LmhostsSkip::Address { .. })) => return Err("it begins with no address".into()),
+        Some(Err(_)) => {
+            return Err(
+                "a name has up to 15 characters, or in double quotes exactly 15 and a suffix; \
+                        keywords or a comment may follow"
+                    .into(),
+            );
+        }
+    };
+    if mapping.address.is_loopback() {
+        return Err(Objection::NO_BEARING);
+    }
+    let is_quoted = line.text.split_whitespace().nth(1).is_some_and(|name| name.starts_with('"'));
+    if mapping.exact && of_windows && !is_quoted {
+        (mapping.exact, mapping.name) = (false, mapping.name.with_suffix(Suffix::SERVER));
+        mapping.keywords = Default::default();
+        let why =
+            "by its keywords the file is one of Windows, where `#` after a name begins a comment";
+        export.remark(line, Objection::guessed(why));
+    }
+    export.lmhosts.push((export.cite(line), mapping));
+    Ok(())
+}

@@ -1,0 +1,155 @@
+//! The commands of a `netsh dhcp server dump`, and the blocks of `show optionvalue`.
+
+use super::fields::{self, address, is_among, number, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use std::net::Ipv4Addr;
+
+/// What dumps add and set besides.
+const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databasebackuppath \
+    databasebackupinterval databaseloggingflag databaserestoreflag databasecleanupinterval dnsconfig \
+    dnscredentials auditlog detectconflictretry napstate napdeffail nappolicy delayoffer filter mscope \
+    comment bindings server";
+/// Values of one option: it has 255 bytes.
+const VALUES_MAX: usize = 255;
+
+pub(super) fn command(
+    line: ExportLine,
+    machine: Option<&MachineRef>,
+    scope: Option<Ipv4Addr>,
+    command: &str,
+    arguments: &[&str],
+    export: &mut Export,
+) -> Understood {
+    let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
+    let named = scope.ok_or("it names no scope");
+    match (command, arguments) {
+        ("add scope", [network, mask, rest @ ..]) => {
+            let name = rest.first().filter(|name| !name.is_empty()).map(|name| name.to_string());
+            server.add_scope(at, fields::subnet(address(network)?, mask)?)?.name = name;
+        }
+        ("add iprange", [first, last, ..]) => {
+            let scope = server.scope_of(named?)?;
+            scope.ranges.push(scope.range(first, last)?);
+        }
+        ("add excluderange", [first, last]) => {
+            let scope = server.scope_of(named?)?;
+            scope.excluded.push(scope.range(first, last)?);
+        }
+        // 2 and 3 are 0 and 1 in a switched network.
+        ("set state", [state]) => {
+            server.scope_of(named?)?.active = fields::two_bits(state)? % 2 == 1
+        }
+        ("set name", [name]) => server.scope_of(named?)?.name = Some(name.to_string()),
+        ("add reservedip", [reserved, _, rest @ ..]) => {
+            server.reserve(at, address(reserved)?, rest.first().unwrap_or(&""));
+        }
+        ("set optionvalue", _) => option(arguments, options_of(server, scope)?)?,
+        ("set reservedoptionvalue", [reserved, rest @ ..]) => {
+            let reserved = address(reserved)?;
+            let known = server.reservations.iter_mut().rfind(|known| known.address == reserved);
+            option(rest, &mut known.ok_or("the file has no such reservation")?.options)?;
+        }
+        ("set superscope", _) => {
+            return Err(super::dhcp_options::ONE_WIRE);
+        }
+        _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
+            return Err(Objection::NO_BEARING);
+        }
+        _ => return Err("no known command of `netsh dhcp`, or not its arguments".into()),
+    }
+    Ok(())
+}
+
+fn options_of(
+    server: &mut DhcpServerFact,
+    scope: Option<Ipv4Addr>,
+) -> Understood<&mut OptionFacts> {
+    Ok(match scope {
+        Some(scope) => &mut server.scope_of(scope)?.options,
+        None => &mut server.options,
+    })
+}
+
+/// `44 IPADDRESS [user=..] [vendor=..] value..`
+fn option(arguments: &[&str], options: &mut OptionFacts) -> Understood {
+    let (mut vendor, mut user, mut others) = ("", "", Vec::new());
+    for &argument in arguments {
+        match argument.split_once('=') {
+            Some((tag, class)) if is_among(tag, "vendor") => vendor = class,
+            Some((tag, class)) if is_among(tag, "user") => user = class,
+            _ => others.push(argument),
+        }
+    }
+    let [code, _, values @ ..] = &others[..] else { return Err("its value is missing".into()) };
+    match user {
+        "" => options.set(vendor, number(code)?, values),
+        _ => OptionFacts::of_class(vendor, number(code)?, values),
+    }
+}
+
+/// The block of `show optionvalue` that is being read.
+#[derive(Default)]
+pub(super) struct ShownOptions {
+    scope: Option<Ipv4Addr>,
+    vendor: String,
+    is_of_users: bool,
+    code: Option<u16>,
+    values: Vec<String>,
+}
+
+impl ShownOptions {
+    /// Nothing if the line is of no such block.
+    pub fn line(
+        &mut self,
+        line: ExportLine,
+        machine: Option<&MachineRef>,
+        scope: Option<Ipv4Addr>,
+        export: &mut Export,
+    ) -> Option<Understood> {
+        let small = line.text.to_lowercase();
+        let value = small.split_once([':', '=']).map_or("", |(_, value)| value.trim());
+        if small.starts_with("options for scope") {
+            *self =
+                ShownOptions { scope: fields::addresses_in(&small).next(), ..Default::default() };
+        } else if starts_with_any(&small, &["dhcp standard option", "for vendor class"]) {
+            self.vendor = small.split_once('[').map_or("", |(_, class)| class).to_string();
+            self.is_of_users = false;
+        } else if starts_with_any(&small, &["general option", "for user class"]) {
+            self.is_of_users = small.starts_with("for");
+        } else if small.starts_with("optionid") {
+            (self.code, self.values) = (number(value).ok(), Vec::new());
+        } else if small.starts_with("option element value") && self.values.len() < VALUES_MAX {
+            self.values.push(value.to_string());
+            return Some(self.keep(line, machine, self.scope.or(scope), export));
+        } else if !starts_with_any(
+            &small,
+            &["option value", "number of option", "option element type"],
+        ) {
+            return None;
+        }
+        Some(Ok(()))
+    }
+
+    fn keep(
+        &self,
+        line: ExportLine,
+        machine: Option<&MachineRef>,
+        scope: Option<Ipv4Addr>,
+        export: &mut Export,
+    ) -> Understood {
+        let code = self.code.ok_or("no OptionId stands before it")?;
+        let values: Vec<&str> = self.values.iter().map(String::as_str).collect();
+        if self.is_of_users {
+            return OptionFacts::of_class(&self.vendor, code, &values);
+        }
+        let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
+        if let Some(new) = scope.filter(|&scope| server.scope_of(scope).is_err()) {
+            let bits = (32 - u32::from(new).trailing_zeros()).max(24);
+            server.add_scope(at, fields::subnet(new, &bits.to_string())?)?;
+            let why = "the scope's mask is not shown: 24 bits, or as many as its address needs";
+            export.remark(line, Objection::guessed(why));
+        }
+        options_of(export.dhcp_server(line, machine)?, scope)?.set(&self.vendor, code, &values)
+    }
+}

@@ -1,0 +1,193 @@
+//! What `netsh wins server show` prints: `name`, `database`, `recbyversion`, `partner`, `versionmap`,
+//! `version`, `statistics`, `reccount`.
+//!
+//! Layouts are not documented and labels may be translated, so records are known by their values. Dates
+//! are in the regional form of whoever asked, and are not read.
+
+use super::fields::{self, address, addresses_in, at_bracket, contains_any, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood};
+use crate::import::facts::{Export, MachineRef, RecordFact};
+use crate::wins::{NameKind, RecordState};
+use crate::wire::Suffix;
+use crate::wire::name_service::NodeType;
+use std::net::Ipv4Addr;
+
+/// How lines begin that count, explain or head a table.
+const COUNTS_AND_TITLES: [&str; 14] = [
+    "total",
+    "last ",
+    "no of",
+    "no. of",
+    "number of",
+    "wins ",
+    "owner id",
+    "server name",
+    "name ",
+    "description of",
+    "currently there is no",
+    "the name does not exist",
+    "retrieving",
+    "time stamp",
+];
+
+/// What has been shown so far.
+#[derive(Default)]
+pub(super) struct ShownWins {
+    /// The record that further lines may add to, with its first line.
+    open: Option<(RecordFact, String)>,
+    /// Whether that has a line for each field.
+    is_block: bool,
+}
+
+impl ShownWins {
+    pub fn line(
+        &mut self,
+        line: ExportLine,
+        server: Option<&MachineRef>,
+        export: &mut Export,
+    ) -> Understood {
+        if let Some((before, suffix, rest)) = at_bracket(line.text) {
+            self.close(export);
+            export.database_of = export.database_of.take().or(server.cloned());
+            return self.begin(line, before, suffix, rest, export);
+        }
+        let small = line.text.to_lowercase();
+        let is_title = starts_with_any(&small, &COUNTS_AND_TITLES);
+        if let Some((record, _)) = &mut self.open {
+            let first = small.split(['-', ' ', '\t']).find(|word| !word.is_empty()).map(address);
+            match (first, small.split_once(':')) {
+                (Some(Ok(member)), _) => {
+                    record.addresses.push(member);
+                    return Ok(());
+                }
+                (_, Some((label, value))) if self.is_block => {
+                    return field(label, value.trim(), record);
+                }
+                _ => self.close(export),
+            }
+        }
+        let cells: Vec<&str> = small.split(" -").map(str::trim).collect();
+        match cells[..] {
+            [_, other, ways] if contains_any(ways, &["pull", "push", "both"]) => {
+                let (at, place) = (export.cite(line), export.wins_server(line, server)?);
+                let ways =
+                    (contains_any(ways, &["pull", "both"]), contains_any(ways, &["push", "both"]));
+                export.servers[place]
+                    .partner(at, MachineRef::Address(address(other)?), ways)
+                    .map(drop)
+            }
+            [id, owner, _] if id.parse::<u32>().is_ok() => {
+                other_server(line, address(owner)?, export)
+            }
+            [other, count, _] if count.parse::<u32>().is_ok() => {
+                other_server(line, address(other)?, export)
+            }
+            _ if small.starts_with("ip address") && addresses_in(&small).next().is_some() => {
+                let place = export.wins_server(line, server)?;
+                export.servers[place].address = addresses_in(&small).next();
+                Ok(())
+            }
+            _ if is_title || small.contains(" = ") => {
+                Err(Objection::left_out("a title or a counter"))
+            }
+            _ => Err("neither a command of netsh nor a known line of its output".into()),
+        }
+    }
+
+    /// Keeps the open record.
+    pub fn close(&mut self, export: &mut Export) {
+        if let Some((record, text)) = self.open.take() {
+            let line = ExportLine { number: record.at.line, text: &text, is_indented: false };
+            let outcome = export.add_record(record);
+            export.note(line, outcome);
+        }
+    }
+
+    fn begin(
+        &mut self,
+        line: ExportLine,
+        before: &str,
+        suffix: Suffix,
+        rest: &str,
+        export: &Export,
+    ) -> Understood {
+        let labelled = before.split_once(':').filter(|_| addresses_in(rest).next().is_none());
+        let name = labelled.map_or(before, |(_, name)| name).trim();
+        let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
+        if suffix == Suffix::DOMAIN_CONTROLLERS {
+            record.kind = NameKind::InternetGroup;
+        }
+        self.is_block = labelled.is_some();
+        match self.is_block {
+            true => record.scope = fields::scope(rest.trim_matches([' ', '.']))?,
+            false => row(rest, &mut record)?,
+        }
+        self.open = Some((record, line.text.to_string()));
+        Ok(())
+    }
+}
+
+fn other_server(line: ExportLine, address: Ipv4Addr, export: &mut Export) -> Understood {
+    export.wins_server(line, Some(&MachineRef::Address(address))).map(drop)
+}
+
+/// `-D-A- 1f3 -U- 10.0.0.5 - date`. By position, since `A` and `D` are versions too.
+fn row(rest: &str, record: &mut RecordFact) -> Understood {
+    const LAYOUT: &str = "expected after the name: D or S, A or R or T, version, type, address";
+    let rest = rest.to_uppercase();
+    let cells = rest.split(['-', ' ', '\t']).filter(|cell| !cell.is_empty());
+    let cells: Vec<&str> = cells.take_while(|cell| address(cell).is_err()).collect();
+    let [origin @ ("D" | "S"), state, version, kind, ..] = cells[..] else {
+        return Err(LAYOUT.into());
+    };
+    record.is_static = origin == "S";
+    record.state = match state {
+        "A" => RecordState::Active,
+        "R" => RecordState::Released,
+        "T" => RecordState::Tombstone,
+        _ => return Err(LAYOUT.into()),
+    };
+    record.kind = match kind {
+        "U" => NameKind::Unique,
+        "N" | "G" => NameKind::Group,
+        "I" | "D" => NameKind::InternetGroup,
+        "M" => NameKind::Multihomed,
+        _ => return Err(LAYOUT.into()),
+    };
+    record.version = Some(fields::number_in(version, 16)?);
+    record.addresses.extend(addresses_in(&rest).next());
+    Ok(())
+}
+
+/// A line of `show name`, in small letters.
+fn field(label: &str, value: &str, record: &mut RecordFact) -> Understood {
+    let halves = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
+    let kinds: [(NameKind, &[&str]); 4] = [
+        (NameKind::Unique, &["unique", "eindeutig"]),
+        (NameKind::Multihomed, &["multi", "mehrfach"]),
+        (NameKind::InternetGroup, &["internet", "special", "domain", "domäne"]),
+        (NameKind::Group, &["group", "grup"]),
+    ];
+    if let Ok(address) = address(value) {
+        match contains_any(label, &["owner", "besitzer", "propri"]) {
+            true => record.owner = record.owner.or(Some(address)),
+            false => record.addresses.push(address),
+        }
+    } else if contains_any(label, &["expir", "no. of", "number of"]) || value.contains(':') {
+        return Err(Objection::left_out("a date in regional form, or a counter"));
+    } else if label.starts_with("scope") {
+        record.scope = fields::scope(&value.to_uppercase())?;
+    } else if let (Ok(bits), None) = (fields::two_bits(value), record.node_type) {
+        record.node_type = Some(NodeType::from_bits(bits));
+    } else if halves.is_some() {
+        record.version = halves;
+    } else if let Some(state) = fields::state_by_word(value) {
+        record.state = state;
+    } else if starts_with_any(value, &["stati", "dynami"]) {
+        record.is_static = value.starts_with('s');
+    } else {
+        let kind = kinds.iter().find(|(_, words)| contains_any(value, words));
+        record.kind = kind.ok_or("no known field of a record")?.0;
+    }
+    Ok(())
+}

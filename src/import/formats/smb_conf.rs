@@ -1,0 +1,158 @@
+//! `smb.conf`, best as `testparm -s` prints it (smb.conf(5)): one Samba machine.
+
+use super::dhcp_options::NETBIOS_SCOPE;
+use super::fields::{self, address, is_among, starts_with_any};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::import::facts::{Cite, ClientFact, Export, SettingValue, WinsServerFact};
+use crate::wire::name_service::NodeType;
+
+/// What testparm says before the settings.
+const FRAME: [&str; 5] =
+    ["Load smb config", "Loaded services", "Weak crypto", "Server role:", "Press enter"];
+
+#[derive(Default)]
+struct SmbConf {
+    machine: ClientFact,
+    /// The line with `wins support = yes`.
+    serves: Option<Cite>,
+    lifetime: Option<(Cite, SettingValue)>,
+    is_in_share: bool,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    let known = "workgroup winssupport winsserver winsproxy netbiosname nameresolveorder";
+    line == "[global]" || line.split_once('=').is_some_and(|(key, _)| is_among(&key_of(key), known))
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let mut conf = SmbConf::default();
+    let mut all = lines(text).filter(|line| !line.text.starts_with(['#', ';']));
+    while let Some(line) = all.next() {
+        let mut whole = line.text.to_string();
+        while whole.ends_with('\\')
+            && let Some(more) = all.next()
+        {
+            whole.pop();
+            whole.extend([" ", more.text]);
+        }
+        let outcome = conf.line(export.cite(line), &whole);
+        export.note(line, outcome);
+    }
+    let at = export.cite(ExportLine::default());
+    let mut machine = ClientFact { at, is_samba: true, ..conf.machine };
+    if machine.options.wins.is_none() && conf.serves.is_none() {
+        (machine.options.wins, machine.options.node_type) = (Some(Vec::new()), None);
+    }
+    export.servers.extend(conf.serves.map(|at| WinsServerFact {
+        at,
+        name: machine.name.clone(),
+        address: machine.addresses.first().map(|own| own.0),
+        is_samba: true,
+        settings: conf.lifetime.map(|time| ("renewal_interval", time)).into_iter().collect(),
+        ..Default::default()
+    }));
+    export.clients.push(machine);
+}
+
+/// Samba minds neither case nor blanks in keys.
+fn key_of(text: &str) -> String {
+    text.replace([' ', '\t'], "").to_lowercase()
+}
+
+fn flag(value: &str) -> Understood<bool> {
+    let is_on = is_among(value, "yes true on 1");
+    (is_on || is_among(value, "no false off 0"))
+        .then_some(is_on)
+        .ok_or("yes or no was expected".into())
+}
+
+impl SmbConf {
+    fn line(&mut self, at: Cite, text: &str) -> Understood {
+        if text.starts_with('[') {
+            self.is_in_share = !key_of(text).starts_with("[global]");
+            return Ok(());
+        } else if starts_with_any(text, &FRAME) {
+            return Ok(());
+        }
+        let (key, value) = text.split_once('=').ok_or("neither `key = value` nor a section")?;
+        let value = value.trim().trim_matches('"');
+        if self.is_in_share || value.is_empty() {
+            return Err(Objection::NO_BEARING);
+        }
+        self.setting(at, &key_of(key), value)
+    }
+
+    fn setting(&mut self, at: Cite, key: &str, value: &str) -> Understood {
+        let list: Vec<&str> =
+            value.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
+        let (machine, unsimulated) =
+            (&mut self.machine, Objection::warning("this is not simulated"));
+        match key {
+            "netbiosname" if value.contains('%') => {
+                return Err("a variable: use `testparm -sv`".into());
+            }
+            "netbiosname" => machine.name = Some(value.to_uppercase()),
+            "workgroup" => machine.workgroup = Some(value.to_uppercase()),
+            "realm" => machine.options.domain = Some(fields::dns_name(value)?),
+            "winssupport" => self.serves = flag(value)?.then_some(at),
+            "winsproxy" => machine.is_proxy = flag(value)?,
+            "disablenetbios" => machine.options.netbios = Some(!flag(value)?),
+            "netbiosscope" => machine.options.set("", NETBIOS_SCOPE, &[value])?,
+            "winsserver" => {
+                let untagged: Vec<&str> =
+                    list.iter().filter_map(|one| one.rsplit(':').next()).collect();
+                machine.options.wins = Some(fields::addresses(&untagged)?);
+                if untagged != list {
+                    return Err(Objection::warning("tags are dropped: the servers are one list"));
+                }
+            }
+            "maxwinsttl" => {
+                let time = Some(fields::duration(value)?).filter(|time| !time.is_zero());
+                self.lifetime = time.map(|time| (at, SettingValue::Time(time)));
+            }
+            "nameresolveorder" => {
+                let place = |way| list.iter().position(|word| is_among(word, way));
+                machine.options.node_type = Some(match (place("wins"), place("bcast")) {
+                    (None, _) => return Err(unsimulated),
+                    (_, None) => NodeType::P,
+                    (wins, broadcast) if broadcast < wins => NodeType::M,
+                    _ => NodeType::H,
+                });
+            }
+            "interfaces" => interfaces(&list, machine)?,
+            "dnsproxy" if flag(value)? => {
+                return Err(Objection::warning(
+                    "a server that asks DNS for unknown names is not simulated",
+                ));
+            }
+            "winshook" => {
+                return Err(Objection::warning("whatever this program feeds depends on WINS too"));
+            }
+            "remoteannounce" | "remotebrowsesync" | "minwinsttl" | "netbiosaliases" => {
+                return Err(unsimulated);
+            }
+            "include" | "configfile" => {
+                return Err(Objection::warning("not followed: import what `testparm -s` prints"));
+            }
+            _ if key.starts_with("wins") && !key.contains(':') => return Err("no known key".into()),
+            _ => return Err(Objection::NO_BEARING),
+        }
+        Ok(())
+    }
+}
+
+/// Of devices, subnets and addresses, the last say who the machine is.
+fn interfaces(list: &[&str], machine: &mut ClientFact) -> Understood {
+    for (own, mask) in list.iter().map(|&entry| entry.split_once('/').unwrap_or((entry, ""))) {
+        let Ok(own) = address(own) else { continue };
+        let subnet = fields::subnet(own, mask).ok();
+        if !own.is_loopback() && subnet.is_none_or(|subnet| subnet.has_host(own)) {
+            machine.addresses.push((own, subnet));
+        }
+    }
+    machine
+        .addresses
+        .first()
+        .map(drop)
+        .ok_or(Objection::left_out("it has no address of the machine"))
+}

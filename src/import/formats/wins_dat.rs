@@ -1,0 +1,88 @@
+//! `wins.dat` of Samba's nmbd (measured on nmbd 4.17).
+//!
+//! ```text
+//! "NAME#20" time-of-death address.. flagsR
+//! ```
+
+use super::fields::{self, number, number_in};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::base::SimDuration;
+use crate::import::facts::{Export, MachineRef, RecordFact};
+use crate::wins::NameKind;
+use crate::wire::Suffix;
+use crate::wire::name_service::NbFlags;
+
+/// The flag of the server's own names.
+const PERMANENT: u8 = 0x02;
+/// The default of `max wins ttl`: so long before a time of death, at most, the file was written.
+const LIFETIME_MAX: SimDuration = SimDuration::from_days(6);
+
+pub(super) fn is_typical(line: &str) -> bool {
+    let has_address = |rest: &[&str]| rest.get(1).is_some_and(|word| fields::address(word).is_ok());
+    line.starts_with("version 1 ") || split(line).is_some_and(|(_, rest)| has_address(&rest))
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    // The file has no date. The middle one, so that a far date written by hand ends no other line.
+    let death = |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
+    let mut deaths: Vec<i64> = lines(text).filter_map(death).collect();
+    deaths.sort_unstable();
+    let written = deaths.get(deaths.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
+    export.each_line(text, &['#'], |line, export| match line.text.starts_with("VERSION ") {
+        true => Ok(()),
+        false => record(line, written, export),
+    });
+    export.remark_on_file(Objection::warning(
+        "wins.dat has no scopes, and shows released names like live ones: some machines may be gone",
+    ));
+}
+
+/// Nothing is escaped: the name ends at the last quote.
+fn split(line: &str) -> Option<(&str, Vec<&str>)> {
+    let (name, rest) = line.strip_prefix('"')?.rsplit_once('"')?;
+    Some((name, rest.split_whitespace().collect()))
+}
+
+fn record(line: ExportLine, written: i64, export: &mut Export) -> Understood {
+    let (name, rest) = split(line.text).ok_or("no record of wins.dat")?;
+    let [death, addresses @ .., flags] = &rest[..] else { return Err("fields are missing".into()) };
+    let flags =
+        number_in(flags.trim_end_matches(['R', 'S']), 16).map_err(|_| "flags are missing")?;
+    let (name, suffix) = name.rsplit_once('#').unwrap_or((name, "00"));
+    if name.trim_end().chars().count() > 15 {
+        return Err(Objection::warning("dropped, as nmbd does: more than 15 characters"));
+    }
+    let name = fields::name_in_capitals(name, Suffix(number_in(suffix, 16)?))?;
+    let (death, addresses) = (number(death)?, fields::addresses(addresses)?);
+    if death != 0 && death < written {
+        return Err(Objection::warning("dropped, as nmbd does: it expired long before the others"));
+    }
+    add(RecordFact { addresses, ..RecordFact::new(export.cite(line), name) }, flags, death, export)
+}
+
+/// Keeps a record with nmbd's flags and time of death. The server is known by its own names.
+pub(super) fn add(
+    mut record: RecordFact,
+    flags: u8,
+    death: i64,
+    export: &mut Export,
+) -> Understood {
+    let (nb_flags, is_own) = (NbFlags(u16::from(flags) << 8), flags & PERMANENT != 0);
+    record.kind = match (nb_flags.is_group(), record.name.suffix()) {
+        (false, _) => NameKind::Unique,
+        (true, Suffix::DOMAIN_CONTROLLERS) => NameKind::InternetGroup,
+        (true, _) => NameKind::Group,
+    };
+    record.node_type = Some(nb_flags.node_type());
+    record.is_static = death == 0;
+    record.expires = fields::stamp(death);
+    // Lines added by hand often copy the flags of the server's own.
+    let is_server = is_own && !record.is_static && record.name.suffix() == Suffix::SERVER;
+    if let (true, None, Some(&own)) = (is_server, &export.database_of, record.addresses.first()) {
+        let line = ExportLine { number: record.at.line, ..Default::default() };
+        let place = export.wins_server(line, Some(&MachineRef::Address(own)))?;
+        export.servers[place].is_samba = true;
+        export.database_of = Some(MachineRef::Address(own));
+    }
+    export.add_record(record)
+}

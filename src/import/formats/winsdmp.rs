@@ -1,0 +1,83 @@
+//! What WINSDMP of the Resource Kit prints: one record a line (Q142302, Q169216).
+//!
+//! ```text
+//! owner,"name",suffix,length,type,state,version high,version low,static,time stamp,count,address,..
+//! ```
+
+use super::fields::{self, address, number, number_in};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::import::facts::{Export, RecordFact};
+use crate::wins::NameKind;
+use crate::wire::Suffix;
+
+/// The length field of a name without a scope.
+const UNSCOPED_LENGTH: u32 = 17;
+
+pub(super) fn is_typical(line: &str) -> bool {
+    split(line).is_some_and(|(owner, ..)| address(owner).is_ok())
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let radixes = radixes(text, export);
+    export.each_line(text, &['#'], |line, export| record(line, radixes, export));
+}
+
+/// Owner, name and the other fields. The name may hold commas and quotes.
+fn split(line: &str) -> Option<(&str, &str, Vec<&str>)> {
+    let (owner, rest) = line.split_once(',')?;
+    let (name, rest) = rest.trim_start().strip_prefix('"')?.rsplit_once('"')?;
+    Some((owner, name, rest.trim_matches([',', ' ']).split(',').map(str::trim).collect()))
+}
+
+/// Of suffixes and of versions. Neither is documented, so the file must show them.
+fn radixes(text: &str, export: &mut Export) -> (u32, u32) {
+    let has_letter =
+        |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
+    let (mut decimal, mut hexadecimal, mut matters, mut lettered_version) = (0, 0, false, false);
+    for (_, _, fields) in lines(text).filter_map(|line| split(line.text)) {
+        let [suffix, _, _, _, high, low, ..] = fields[..] else { continue };
+        decimal += usize::from(matches!(suffix.parse::<u8>(), Ok(27..=29 | 32 | 100..)));
+        hexadecimal += usize::from(suffix == "20" || has_letter(suffix));
+        matters |= suffix.len() > 1 || low.len() > 1;
+        lettered_version |= has_letter(high) || has_letter(low);
+    }
+    let is_open = decimal == hexadecimal;
+    if is_open && matters && !lettered_version {
+        export.remark_on_file(Objection::guessed("suffixes and versions are read as decimal"));
+    }
+    let suffixes = if hexadecimal > decimal || is_open && lettered_version { 16 } else { 10 };
+    (suffixes, if lettered_version { 16 } else { suffixes })
+}
+
+fn record(line: ExportLine, (suffixes, versions): (u32, u32), export: &mut Export) -> Understood {
+    let (owner, name, rest) = split(line.text).ok_or("no record of WINSDMP")?;
+    let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
+    else {
+        return Err("fields are missing".into());
+    };
+    let (kind, count) = (NameKind::from_code(fields::two_bits(kind)?), number::<usize>(count)?);
+    let mut addresses = fields::addresses(listed)?;
+    let has_members = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
+    if has_members && count > 0 && count.checked_mul(2) == Some(addresses.len()) {
+        addresses = addresses.into_iter().skip(1).step_by(2).collect();
+        export.remark(line, Objection::guessed("addresses are read as pairs of owner and member"));
+    } else if addresses.len() < count || addresses.len() > count.max(1) {
+        return Err("it has not as many addresses as it says".into());
+    }
+    let name = fields::name(name, Suffix(number_in(suffix, suffixes)?))?;
+    let has_scope = number::<u32>(length)? > UNSCOPED_LENGTH;
+    export.add_record(RecordFact {
+        kind,
+        state: fields::state_by_code(state)?,
+        is_static: number::<u8>(fixed)? != 0,
+        addresses,
+        owner: Some(address(owner)?),
+        version: Some(fields::version(high, low, versions)?),
+        expires: fields::stamp(stamp.parse().map_err(|_| "a time stamp was expected")?),
+        ..RecordFact::new(export.cite(line), name)
+    })?;
+    if has_scope {
+        return Err(Objection::warning("by its length the name has a scope, which is not shown"));
+    }
+    Ok(())
+}

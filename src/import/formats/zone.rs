@@ -1,0 +1,209 @@
+//! Zone files (RFC 1035 5.1), with what Windows adds: `WINS` and `WINSR` records (Q164176), and `[AGE:n]`.
+//!
+//! Libraries refuse a whole file for these, and do not tell the line of a record.
+
+use super::fields::{address, before_comment, dns_name, duration, is_among};
+use super::lines::{ExportLine, Objection, Understood, lines};
+use crate::base::{BigEndian, SimDuration};
+use crate::import::facts::{Cite, Export, WinsLookupFact, ZoneFact};
+
+const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
+    NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
+/// The name of a zone where nothing gives one (RFC 2606).
+const UNNAMED: &str = "zone.example";
+
+/// What the lines before have left.
+#[derive(Default)]
+struct ZoneFile {
+    origin: Option<String>,
+    /// In full.
+    owner: Option<String>,
+}
+
+pub(super) fn is_typical(line: &str) -> bool {
+    let words: Vec<&str> = before_comment(line, ';').split_whitespace().take(7).collect();
+    let is_record = |pair: &[&str]| match pair[0] {
+        "a" => address(pair[1]).is_ok(),
+        "soa" | "cname" | "ns" | "ptr" => pair[1].contains('.') || words.contains(&"in"),
+        "wins" | "winsr" => line.starts_with('@') || words.contains(&"in"),
+        "$origin" | "$ttl" => true,
+        _ => false,
+    };
+    words.windows(2).any(is_record)
+}
+
+pub(super) fn read(text: &str, export: &mut Export) {
+    let (mut file, mut all) = (ZoneFile::default(), lines(text));
+    while let Some(line) = all.next() {
+        let mut entry = before_comment(line.text, ';').to_string();
+        if entry.is_empty() {
+            file.origin = named_in(line.text).or(file.origin);
+            continue;
+        }
+        let has = |text: &str, bracket| before_comment(text, bracket).len() < text.len();
+        let mut is_open = has(&entry, '(') && !has(&entry, ')');
+        while is_open && let Some(more) = all.next() {
+            let more = before_comment(more.text, ';');
+            is_open = !has(more, ')');
+            entry.extend([" ", more]);
+        }
+        if is_open {
+            export
+                .remark(line, Objection::warning("the bracket is not closed: the file may be cut"));
+        }
+        let entry = entry.replace(['(', ')'], " ").to_lowercase();
+        let outcome = file.entry(line, &entry.split_whitespace().collect::<Vec<_>>(), export);
+        export.note(line, outcome);
+    }
+    export.zones.retain(|zone| !is_reverse(&zone.name));
+}
+
+fn is_reverse(zone: &str) -> bool {
+    zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa")
+}
+
+/// The zone that a comment of Windows names at the top of its files.
+fn named_in(comment: &str) -> Option<String> {
+    match comment.trim_start_matches(';').split_whitespace().collect::<Vec<_>>()[..] {
+        ["Database", "file", .., "in", "zone", name]
+        | ["Database", "file", .., "for", name, "zone."]
+        | ["Zone:", name] => dns_name(name).ok(),
+        _ => None,
+    }
+}
+
+/// By the file's name (`corp.example.dns`, `db.corp.example`), else by the domain of its `primary`.
+fn guessed_name(file: &str, primary: Option<&str>) -> String {
+    let mut stem = file.trim_start_matches("db.");
+    for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
+        stem = stem.trim_end_matches(ending);
+    }
+    let by_file = Some(stem).filter(|stem| stem.contains('.') || *stem == "globalnames");
+    let by_server = primary.and_then(|name| Some(name.split_once('.')?.1));
+    let mut names = by_file.into_iter().chain(by_server);
+    names.find_map(|name| dns_name(name).ok()).unwrap_or(UNNAMED.to_string())
+}
+
+impl ZoneFile {
+    fn full(&self, name: &str) -> String {
+        match (name.strip_suffix('.'), self.origin.as_deref().unwrap_or_default()) {
+            (Some(full), _) => full.to_string(),
+            (_, origin) if name == "@" => origin.to_string(),
+            (_, "") => name.to_string(),
+            (_, origin) => format!("{name}.{origin}"),
+        }
+    }
+
+    fn entry(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> Understood {
+        let (owner, rest) = match words {
+            ["$origin", name] => {
+                self.origin =
+                    Some(if *name == "." { String::new() } else { dns_name(&self.full(name))? });
+                return Ok(());
+            }
+            ["$ttl", _] => return Err(Objection::left_out("times to live are not imported")),
+            ["$include", ..] => return Err(Objection::INCLUDE),
+            [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
+            _ => (None, words),
+        };
+        let is_age = |word: &str| word.starts_with("[ag");
+        let before = rest.iter().take_while(|w| **w == "in" || is_age(w) || duration(w).is_ok());
+        let [kind, data @ ..] = &rest[before.count()..] else {
+            return Err("it has no type".into());
+        };
+        let is_soa = *kind == "soa";
+        if self.origin.is_none() {
+            let own = owner.filter(|_| is_soa).and_then(|owner| owner.strip_suffix('.'));
+            self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
+                let why =
+                    "the zone's name is from the name of the file or its server, or else made up";
+                export.remark(line, Objection::guessed(why));
+                guessed_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
+            }));
+        }
+        let owner =
+            owner.map(|name| self.full(name)).or(self.owner.take()).unwrap_or(self.full("@"));
+        self.owner = Some(owner.clone());
+        let at = export.cite(line);
+        // A transfer ends with its SOA again.
+        if export.zones.last().is_none_or(|zone| is_soa && zone.name != owner) {
+            let name = dns_name(&if is_soa { owner.clone() } else { self.full("@") })?;
+            export.zones.push(ZoneFact { at: at.clone(), name, ..Default::default() });
+        }
+        let zone = export.zones.last_mut().ok_or("it is of no zone")?;
+        zone.dynamic_update |= rest.iter().any(|word| is_age(word));
+        self.record(at, &owner, kind, data, zone)
+    }
+
+    fn record(
+        &self,
+        at: Cite,
+        owner: &str,
+        kind: &str,
+        data: &[&str],
+        zone: &mut ZoneFact,
+    ) -> Understood {
+        let is_top = owner == zone.name;
+        let within = owner.strip_suffix(&zone.name).and_then(|within| within.strip_suffix('.'));
+        let within = within.ok_or(Objection::left_out("no name below the zone")).and_then(dns_name);
+        match (kind, data) {
+            ("winsr" | "wins-r" | "type65282", _) => {
+                return Err(Objection::warning(
+                    "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not simulated",
+                ));
+            }
+            _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
+                return Err(Objection::left_out("only A, CNAME and WINS records are simulated"));
+            }
+            _ if owner.starts_with('*') => {
+                return Err(Objection::warning("wildcards are not simulated"));
+            }
+            ("soa" | "ns", [server, ..]) if is_top => {
+                let server = dns_name(&self.full(server))?;
+                if !zone.servers.contains(&server) {
+                    zone.servers.push(server);
+                }
+            }
+            ("ns", [_]) => {
+                return Err(Objection::left_out("a delegation: that zone has its own file"));
+            }
+            ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
+            ("cname", [target]) => zone.aliases.push((at, within?, dns_name(&self.full(target))?)),
+            ("wins" | "type65281", _) if is_top => {
+                zone.wins = Some(wins(at, data).ok_or("a WINS record without usable servers")?);
+                return Err(Objection::warning(
+                    "this zone asks WINS for names that it lacks: clients of DNS depend on WINS too",
+                ));
+            }
+            ("wins", _) => {
+                return Err(Objection::warning("a WINS record acts only at a zone's top"));
+            }
+            _ => return Err("no known record of a zone file".into()),
+        }
+        Ok(())
+    }
+}
+
+/// `[LOCAL] L2 C900 address..`, the same with bare numbers, or as bytes (RFC 3597 5).
+fn wins(at: Cite, data: &[&str]) -> Option<WinsLookupFact> {
+    let mut fact = WinsLookupFact { at, servers: Vec::new(), timeout: None, cache: None };
+    if let [r"\#", _, digits @ ..] = data {
+        // Flags, both times and a count, then addresses. Of both orders of bytes, the smaller time.
+        let bytes = data_encoding::HEXLOWER.decode(digits.concat().as_bytes()).ok()?;
+        let mut bytes = BigEndian::new(&bytes);
+        let time = |n: u32| SimDuration::from_secs(n.min(n.swap_bytes()).into());
+        [_, fact.timeout, fact.cache, _] = [(); 4].map(|()| bytes.u32().ok().map(time));
+        fact.servers = std::iter::from_fn(|| bytes.ipv4().ok()).collect();
+    } else {
+        for word in data.iter().filter(|word| **word != "local") {
+            match (address(word), duration(word.trim_start_matches(['l', 'c'])).ok()) {
+                (Ok(server), _) => fact.servers.push(server),
+                (_, time) if word.starts_with('c') || fact.timeout.is_some() => {
+                    fact.cache = Some(time?)
+                }
+                (_, time) => fact.timeout = Some(time?),
+            }
+        }
+    }
+    (!fact.servers.is_empty()).then_some(fact)
+}

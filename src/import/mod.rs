@@ -1,0 +1,4 @@
+//! A living network becomes a scenario.
+
+pub mod facts;
+pub mod formats;
