@@ -1,4 +1,5 @@
-//! The messages that the machines exchange, over the codec of `hickory-proto`. LLMNR and mDNS have the same form.
+//! The messages that the machines exchange, over the codec of `hickory-proto`. LLMNR and mDNS have the same
+//! form.
 
 use super::name::{CONTROLLERS, DnsName};
 use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};

@@ -1,9 +1,10 @@
 //! DNS, as far as short names live on it: how a host finds one, and what a server can do for it.
 //!
-//! [`Resolver`] is the part of a host that programs ask. It goes through the hosts file, DNS with its suffixes,
-//! LLMNR, mDNS and NetBIOS in the order of its version, answers neighbours, and registers its host. NetBIOS is
-//! somebody else's: the resolver asks for it by an output. [`DnsServer`] has zones, dynamic update, forwarders,
-//! the GlobalNames zone and WINS look-up records. Both are sans-IO machines; `docs/dns.md` has the sources.
+//! [`Resolver`] is the part of a host that programs ask. It goes through the hosts file, DNS with its
+//! suffixes, LLMNR, mDNS and NetBIOS in the order of its version, answers neighbours, and registers its host.
+//! NetBIOS is somebody else's: the resolver asks for it by an output. [`DnsServer`] has zones, dynamic
+//! update, forwarders, the GlobalNames zone and WINS look-up records. Both are sans-IO machines;
+//! `docs/dns.md` has the sources.
 
 mod cache;
 mod client;

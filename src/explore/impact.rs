@@ -1,7 +1,7 @@
 //! Follows look-ups across a change, for [`Impact`].
 
 use crate::base::SimTime;
-use crate::measure::impact::{Harm, HarmDone, Impact, LookupSpell, NOTICED_NS, NameNeed};
+use crate::measure::impact::{HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed};
 use crate::measure::lookups::{JUDGED, LookupResult};
 use crate::scenario::{Ended, GroupRef, HostRef, NamesWanted, Plan};
 use crate::wire::NetbiosName;
@@ -30,7 +30,7 @@ struct FollowedNeed {
 
 #[derive(Copy, Clone)]
 struct HostHarm {
-    harm: Harm,
+    harm: ImpactKind,
     first: SimTime,
     last: SimTime,
     way: LookupWay,
@@ -60,7 +60,8 @@ impl ImpactWatch {
             return;
         }
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
-        // A host's address may change, and any member of a domain will do; else only the address says who is meant.
+        // A host's address may change, and any member of a domain will do; else only the address says who is
+        // meant.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_of_domain();
         match lookup.started < self.since {
@@ -90,9 +91,11 @@ impl ImpactWatch {
                 after: followed.after,
                 worst,
             };
-            for (&host, own) in followed.harmed.iter().filter(|(_, own)| own.harm <= Harm::Slower) {
+            for (&host, own) in
+                followed.harmed.iter().filter(|(_, own)| own.harm <= ImpactKind::Slower)
+            {
                 touched.insert(host);
-                cut_off.extend((own.harm <= Harm::Elsewhere).then_some(host));
+                cut_off.extend((own.harm <= ImpactKind::Elsewhere).then_some(host));
             }
             impact.lookups += need.after.asked;
             impact.needs.extend(need.harm().map(|_| need));
@@ -127,28 +130,30 @@ impl FollowedNeed {
             self.led_to.is_empty() || ended.found.iter().any(|it| self.led_to.contains(it));
         let missed = match ended.lookup.answer {
             LookupResult::Right if is_same => None,
-            LookupResult::Failed => Some(Harm::NotFound),
-            _ => Some(Harm::Elsewhere),
+            LookupResult::Failed => Some(ImpactKind::NotFound),
+            _ => Some(ImpactKind::Elsewhere),
         };
         self.after.asked += 1;
         self.after.missed += u64::from(missed.is_some());
         if took > self.after.took_ns {
             (self.after.took_ns, self.after.way) = (took, ended.way.words().into());
         }
-        let slower =
-            (took >= Some(self.before.took_ns.unwrap_or(0) + NOTICED_NS)).then_some(Harm::Slower);
+        let slower = (took >= Some(self.before.took_ns.unwrap_or(0) + NOTICED_NS))
+            .then_some(ImpactKind::Slower);
         let harm = match self.before.asked > 0 && self.before.missed == self.before.asked {
-            true => slower.or(missed.and(Some(Harm::FailedBefore))),
+            true => slower.or(missed.and(Some(ImpactKind::FailedBefore))),
             false => missed.or(slower),
         };
         match (self.harmed.get_mut(&host), harm) {
-            (Some(own), _) if missed.is_none() && own.harm <= Harm::Elsewhere => {
-                (own.harm, self.healed) = (Harm::Interrupted, at)
+            (Some(own), _) if missed.is_none() && own.harm <= ImpactKind::Elsewhere => {
+                (own.harm, self.healed) = (ImpactKind::Interrupted, at)
             }
-            (Some(own), None) if own.harm == Harm::FailedBefore => _ = self.harmed.remove(&host),
+            (Some(own), None) if own.harm == ImpactKind::FailedBefore => {
+                _ = self.harmed.remove(&host)
+            }
             (Some(own), Some(harm))
                 if harm == own.harm
-                    || harm < Harm::Interrupted && own.harm <= Harm::Interrupted =>
+                    || harm < ImpactKind::Interrupted && own.harm <= ImpactKind::Interrupted =>
             {
                 let way = if ended.way == LookupWay::Cache { own.way } else { ended.way };
                 *own = HostHarm { harm, last: at, way, ..*own };
@@ -162,11 +167,13 @@ impl FollowedNeed {
     }
 
     fn worst(&mut self, plan: &Plan) -> Option<HarmDone> {
-        // Who has not asked again is as well as his like, if nobody has missed the name since one of them healed.
-        let mut missing =
-            Vec::from_iter(self.harmed.values_mut().filter(|own| own.harm <= Harm::Elsewhere));
+        // Who has not asked again is as well as his like, if nobody has missed the name since one of them
+        // healed.
+        let mut missing = Vec::from_iter(
+            self.harmed.values_mut().filter(|own| own.harm <= ImpactKind::Elsewhere),
+        );
         if missing.iter().all(|own| own.last < self.healed) {
-            missing.iter_mut().for_each(|own| own.harm = Harm::Interrupted);
+            missing.iter_mut().for_each(|own| own.harm = ImpactKind::Interrupted);
         }
         let harm = self.harmed.values().map(|own| own.harm).min()?;
         let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));

@@ -1,7 +1,8 @@
-//! What a change has done to those who look names up: who cannot reach what, since when, and how long it takes.
+//! What a change has done to those who look names up: who cannot reach what, since when, and how long it
+//! takes.
 //!
-//! Look-ups that began after the change are compared with those before it, for each entry of hosts and each name.
-//! Those whose holder was down say nothing and are left out.
+//! Look-ups that began after the change are compared with those before it, for each entry of hosts and each
+//! name. Those whose holder was down say nothing and are left out.
 
 use super::definition::measures;
 use serde::{Deserialize, Serialize};
@@ -69,7 +70,7 @@ pub struct LookupSpell {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct HarmDone {
     /// Which.
-    pub harm: Harm,
+    pub harm: ImpactKind,
     /// To how many.
     pub hosts: u64,
     /// Their names, if they are few.
@@ -85,7 +86,7 @@ pub struct HarmDone {
 /// What can come of a change, the most urgent first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Harm {
+pub enum ImpactKind {
     /// The name is not found any more.
     NotFound,
     /// It leads to another address.
@@ -107,10 +108,12 @@ impl NameNeed {
     }
 
     /// What is to be said of it.
-    pub fn harm(&self) -> Option<Harm> {
+    pub fn harm(&self) -> Option<ImpactKind> {
         match self.worst.as_ref().map(|worst| worst.harm) {
-            Some(harm) if harm < Harm::Slower && self.failed_before() => Some(Harm::FailedBefore),
-            None if self.after.asked == 0 => Some(Harm::NotAsked),
+            Some(harm) if harm < ImpactKind::Slower && self.failed_before() => {
+                Some(ImpactKind::FailedBefore)
+            }
+            None if self.after.asked == 0 => Some(ImpactKind::NotAsked),
             harm => harm,
         }
     }
@@ -160,20 +163,20 @@ impl Impact {
             needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
         all.needs = open.map(|(_, need)| need).collect();
         // A run in which nobody had asked before the change may have counted what others know to be old.
-        let hosts = |wanted: [Harm; 2]| {
+        let hosts = |wanted: [ImpactKind; 2]| {
             all.needs
                 .iter()
                 .filter(|it| it.harm().is_some_and(|harm| wanted.contains(&harm)))
                 .map(NameNeed::hosts)
                 .sum()
         };
-        all.cut_off = all.cut_off.min(hosts([Harm::NotFound, Harm::Elsewhere]));
+        all.cut_off = all.cut_off.min(hosts([ImpactKind::NotFound, ImpactKind::Elsewhere]));
         Some(all)
     }
 
-    /// The needs that have come to harm, those of one name, harm and cause together, in the order of urgency: by
-    /// harm, then names of domains, then by hosts, then by look-ups that were missed.
-    pub fn findings(&self) -> Vec<(Harm, Vec<&NameNeed>)> {
+    /// The needs that have come to harm, those of one name, harm and cause together, in the order of urgency:
+    /// by harm, then names of domains, then by hosts, then by look-ups that were missed.
+    pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: BTreeMap<_, Vec<&NameNeed>> = BTreeMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
             alike
@@ -198,7 +201,7 @@ impl Impact {
         let lost = self
             .needs
             .iter()
-            .filter(|need| need.harm().is_some_and(|harm| harm <= Harm::Elsewhere));
+            .filter(|need| need.harm().is_some_and(|harm| harm <= ImpactKind::Elsewhere));
         BTreeSet::from_iter(lost.map(|need| &need.name)).len()
     }
 }

@@ -3,7 +3,7 @@
 use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
 use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
-use crate::measure::impact::{Harm, Impact, NameNeed};
+use crate::measure::impact::{Impact, ImpactKind, NameNeed};
 use serde::Serialize;
 
 /// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
@@ -26,7 +26,7 @@ pub(super) type Impacts = [(String, Impact)];
 #[derive(Serialize)]
 pub(super) struct ImpactLine {
     plan: String,
-    what: Harm,
+    what: ImpactKind,
     name: String,
     hosts: String,
     machines: u64,
@@ -90,7 +90,7 @@ fn who(need: &NameNeed) -> String {
     }
 }
 
-fn why(harm: Harm, needs: &[&NameNeed]) -> String {
+fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
     let ways = needs.iter().filter(|it| !it.failed_before()).map(|it| it.before.way.as_str());
     let was = match in_order_once(ways.filter(|way| !way.is_empty())).join(" or ") {
@@ -98,11 +98,13 @@ fn why(harm: Harm, needs: &[&NameNeed]) -> String {
         ways => format!("was found by {ways}"),
     };
     match harm {
-        Harm::NotAsked => "not asked since, or its holder was off".into(),
-        Harm::FailedBefore => now.into(),
-        Harm::Slower if needs[0].failed_before() => "never found; waits longer for that".into(),
-        Harm::Slower | Harm::Elsewhere => format!("{was}; now by {now}"),
-        Harm::NotFound | Harm::Interrupted => format!("{was}; {now}"),
+        ImpactKind::NotAsked => "not asked since, or its holder was off".into(),
+        ImpactKind::FailedBefore => now.into(),
+        ImpactKind::Slower if needs[0].failed_before() => {
+            "never found; waits longer for that".into()
+        }
+        ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
+        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; {now}"),
     }
 }
 
@@ -114,9 +116,9 @@ fn listed(items: Vec<String>, most: usize) -> String {
 }
 
 /// The rows under [`HEAD`]. Names that the same machines lack for the same reason share one.
-fn rows(impact: &Impact, most: usize) -> Vec<(Harm, [String; 6])> {
+fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     let mut places = std::collections::BTreeMap::new();
-    let mut joined: Vec<(Harm, Vec<Vec<&NameNeed>>)> = Vec::new();
+    let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
     for (harm, needs) in impact.findings() {
         let key = (
             harm,
@@ -135,38 +137,41 @@ fn rows(impact: &Impact, most: usize) -> Vec<(Harm, [String; 6])> {
         .collect()
 }
 
-fn row(harm: Harm, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
+fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
     let (needs, all) = (&names[0], || names.iter().flatten());
     let what = match harm {
-        Harm::NotFound => "not found",
-        Harm::Elsewhere => "elsewhere",
-        Harm::Interrupted => "for a while",
-        Harm::Slower => "slower",
-        Harm::FailedBefore => "failed before",
-        Harm::NotAsked => "not judged",
+        ImpactKind::NotFound => "not found",
+        ImpactKind::Elsewhere => "elsewhere",
+        ImpactKind::Interrupted => "for a while",
+        ImpactKind::Slower => "slower",
+        ImpactKind::FailedBefore => "failed before",
+        ImpactKind::NotAsked => "not judged",
     };
-    let after = |at: u64| {
-        format!("+{}", duration((seconds(at.saturating_sub(since_ns)) / 60.0).floor() * 60.0))
+    let after = |at: u64| match seconds(at.saturating_sub(since_ns)) {
+        ..60.0 => "at once".into(),
+        time => format!("+{}", duration(time - time % 60.0)),
     };
-    let harms = || all().filter_map(|need| need.worst.as_ref()).filter(|_| harm <= Harm::Slower);
+    let harms =
+        || all().filter_map(|need| need.worst.as_ref()).filter(|_| harm <= ImpactKind::Slower);
     let mut since = harms().map(|it| it.first_ns).min().map_or("-".into(), after);
     since.extend(
         harms()
             .map(|it| it.last_ns)
             .max()
-            .filter(|_| harm == Harm::Interrupted)
-            .map(|at| format!(" to {}", after(at))),
+            .filter(|_| harm == ImpactKind::Interrupted)
+            .map(|at| format!(", until {}", after(at))),
     );
     let time = |nanos: Option<u64>| nanos.map_or("-".into(), |nanos| duration(seconds(nanos)));
     let [now, before] = [
         all().filter_map(|it| it.after.took_ns).max(),
         all().filter_map(|it| it.before.took_ns).max(),
     ];
+    let hosts = listed(needs.iter().map(|it| who(it)).collect(), most);
     let count: u64 = needs.iter().map(|it| it.hosts()).sum();
     [
         what.into(),
         listed(names.iter().map(|needs| needs[0].name.clone()).collect(), most),
-        format!("{}: {}", grouped(count), listed(needs.iter().map(|it| who(it)).collect(), most)),
+        if needs.len() > 1 { format!("{} in all: {hosts}", grouped(count)) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
         why(harm, needs),
@@ -208,12 +213,12 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
         // What no plan is to blame for is said once.
         let mut rows = rows(&one.1, LISTED_MAX);
         rows.retain(|(harm, row)| {
-            *harm != Harm::FailedBefore || !told.contains(&row[1..3].concat())
+            *harm != ImpactKind::FailedBefore || !told.contains(&row[1..3].concat())
         });
         told.extend(
             rows.iter()
                 .take(ROWS_MAX)
-                .filter(|it| it.0 == Harm::FailedBefore)
+                .filter(|it| it.0 == ImpactKind::FailedBefore)
                 .map(|(_, row)| row[1..3].concat()),
         );
         table(
@@ -286,9 +291,11 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
         let cells =
             rows.iter().take(PAGE_ROWS_MAX).map(|(harm, [what, names, who, since, takes, why])| {
                 let class = match harm {
-                    Harm::NotFound | Harm::Elsewhere => "fail",
-                    Harm::Interrupted | Harm::Slower | Harm::NotAsked => "not-judged",
-                    Harm::FailedBefore => "soft",
+                    ImpactKind::NotFound | ImpactKind::Elsewhere => "fail",
+                    ImpactKind::Interrupted | ImpactKind::Slower | ImpactKind::NotAsked => {
+                        "not-judged"
+                    }
+                    ImpactKind::FailedBefore => "soft",
                 };
                 [
                     td(class, what),

@@ -1,5 +1,5 @@
-//! Windows from Vista on. NetBT, WINS and the browser have stayed those of XP and Server 2003; what has changed
-//! is how a short name is found.
+//! Windows from Vista on. NetBT, WINS and the browser have stayed those of XP and Server 2003; what has
+//! changed is how a short name is found.
 
 /// A release.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -19,6 +19,7 @@ make cluster 1 run scenarios/cluster/swarm-two-nodes.toml --set 'cluster.mars.pl
 make browsers 0 run scenarios/browser/three-subnets.toml
 make dhcp 0 run scenarios/dhcp/server-dies.toml
 make million 0 run scenarios/wins/primary-failover.toml --set duration=3d
+make retire 0 sweep scenarios/retire/switch-off.toml --seeds 1..5
 make sweep 1 sweep scenarios/cluster/crash-loses-last-change.toml --seeds 1..10 --set expect.2.lost_changes.at_most=5 \
     --vary cluster.mars.checkpoint_save_delay=10s,500ms,30s --vary cluster.mars.heartbeat=1200ms,3s
 PYTHONPATH=$target/playwright python3 tests/page/look.py out/pages/shots "${pages[@]}"

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Scenarios and where their captures end.
-const RUNS: [(&str, &str); 10] = [
+const RUNS: [(&str, &str); 12] = [
     ("basics/two-hosts.toml", "10min"),
     ("basics/roaming.toml", "10:30"),
     ("wins/primary-failover.toml", "01:00"),
@@ -20,13 +20,19 @@ const RUNS: [(&str, &str); 10] = [
     // A hundred clients get their addresses; then some behind a relay agent.
     ("dhcp/new-wins-by-option-44.toml", "07:50"),
     ("kb/Q187742.toml", "20min"),
+    // DNS with updates and service records, LLMNR, mDNS.
+    ("retire/option-44-first.toml", "20min"),
+    ("retire/stories/domain-records-lost.toml", "20min"),
     // Both nodes form and join, and one loses power.
     ("cluster/failover.toml", "45min"),
 ];
 
 /// What a packet may consist of. The end of a replication message may come in a later segment. Messages of
 /// clusters have a layout of their own, which no dissector knows.
-const PROTOCOLS: [&str; 5] = [
+const PROTOCOLS: [&str; 8] = [
+    "eth:ethertype:ip:udp:dns",
+    "eth:ethertype:ip:udp:llmnr",
+    "eth:ethertype:ip:udp:mdns",
     "eth:ethertype:ip:udp:nbns",
     "eth:ethertype:ip:udp:dhcp",
     "eth:ethertype:ip:udp:data",

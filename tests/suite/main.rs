@@ -30,6 +30,7 @@ mod clustered_wins;
 mod datagrams;
 mod determinism;
 mod dhcp;
+mod dns;
 mod each_of;
 mod empty_subnets;
 mod expectations;
@@ -38,6 +39,7 @@ mod figures;
 mod files_of_commands;
 mod fuzz;
 mod fuzzing;
+mod impact;
 mod inquest;
 mod kb;
 #[path = "../lab/mod.rs"]

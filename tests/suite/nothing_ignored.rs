@@ -137,3 +137,37 @@ cluster_registry = { key = 'Software\X', value = "Limit", data = 5 }
         "{told}"
     );
 }
+
+#[test]
+fn what_dns_cannot_use_is_remarked_or_refused() {
+    let host = |keys: &str| format!("host.x = {{ on = 'office', {keys} }}\n");
+    let zone = |keys: &str| host(&format!("dns_server.zones = [{{ name = 'a.example', {keys} }}]"));
+    let step = |what: &str| zone("ttl = '1h'") + &format!("[[step]]\nat = '1h'\n{what}");
+    for (more, said) in [
+        (host("dns.search = ['a.example']"), "it has no DNS server"),
+        (host("dns.servers = ['10.0.0.99']"), "without `domain` or `search`"),
+        (host("dns = { servers = ['files'], domain = 'a.example' }"), "has no `dns_server`"),
+        (host("dns.library = 'musl'"), "only a Samba host"),
+        (zone("wins_cache = '1h'"), "the zone has no `wins`"),
+        (
+            step("lookup = { host = 'desk', name = 'files', by = 'sockets' }"),
+            "none of these hosts has `dns`",
+        ),
+    ] {
+        let notes = plan(&more, &[]).notes;
+        assert!(matches!(&notes[..], [one] if one.message.contains(said)), "{more}{notes:?}");
+    }
+    for (more, said) in [
+        (host("dns.hosts_file = ['files 10.0.0.9']"), "no line of a hosts file"),
+        (host("dns.order = ['sockets']"), "a stage of `smb_order`"),
+        (host("dns_server.global_names = {}"), "came with Server 2008"),
+        (host("profile = 'w11', dns_server = {}"), "Windows 11 has no DNS server"),
+        (zone("records.a = '10.0.0.300'"), "neither an address nor"),
+        (zone("records.'a b' = '10.0.0.3'"), "is no DNS name"),
+        (step("set_zone = { server = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
+        (step("netbios_off = 'wins'"), "needs NetBIOS"),
+        (step("lookup = { host = 'desk', name = 'files', by = 'locator' }"), "for names with 1C"),
+    ] {
+        assert!(refused(&more, &[]).contains(said), "{}", refused(&more, &[]));
+    }
+}

@@ -98,8 +98,8 @@ fn in_turn(sources: &[NameSource]) -> SourceOrder {
 }
 
 impl ResolverProfile {
-    /// NT 4.0 with this service pack (Q139270, Q198550, Q214467); without any, older systems too. File sharing
-    /// does not ask DNS unless it is told to (EnableDns).
+    /// NT 4.0 with this service pack (Q139270, Q198550, Q214467); without any, older systems too. File
+    /// sharing does not ask DNS unless it is told to (EnableDns).
     pub fn nt40(service_pack: u8) -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Netbios]),

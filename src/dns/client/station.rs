@@ -33,7 +33,8 @@ impl DnsStation {
         self.config.domain.as_ref().or(self.leased_domain.as_ref())
     }
 
-    /// The search list; without one the primary suffix, that of the lease, and the parents of the primary one.
+    /// The search list; without one the primary suffix, that of the lease, and the parents of the primary
+    /// one.
     pub fn suffixes(&self) -> Vec<DnsName> {
         let ResolverConfig { search, domain, profile, .. } = &*self.config;
         if !search.is_empty() {

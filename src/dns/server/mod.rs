@@ -15,7 +15,7 @@ use errand::{DnsAsker, DnsErrand, ErrandKind};
 use replicas::ReplicaBacklog;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use zone::{Whereabouts, seconds};
+use zone::{AnswerAt, seconds};
 
 /// How long a forwarder is waited for (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
@@ -83,15 +83,15 @@ impl DnsServer {
     fn query(&mut self, mut asker: DnsAsker, now: SimTime, out: &mut DnsOut) {
         let name = asker.aliases.last().unwrap_or(&asker.name).clone();
         let (kind, servers, timeout) = match self.config.find(&name, !asker.aliases.is_empty()) {
-            Whereabouts::Here(answer) => return reply(asker, DnsBody::Answer(answer), out),
-            Whereabouts::Alias(to) if asker.aliases.len() < ALIASES_MAX => {
+            AnswerAt::Here(answer) => return reply(asker, DnsBody::Answer(answer), out),
+            AnswerAt::Alias(to) if asker.aliases.len() < ALIASES_MAX => {
                 asker.aliases.push(to.clone());
                 return self.query(asker, now, out);
             }
-            Whereabouts::Alias(_) => {
+            AnswerAt::Alias(_) => {
                 return reply(asker, DnsBody::Answer(DnsAnswer::failed()), out);
             }
-            Whereabouts::Wins(Zone { wins, ttl, .. }) => {
+            AnswerAt::Wins(Zone { wins, ttl, .. }) => {
                 // The workstation's name, not the server's (Q173161).
                 let Ok(name) = NetbiosName::new(name.label().as_str(), Suffix::WORKSTATION) else {
                     return reply(
@@ -107,7 +107,7 @@ impl DnsServer {
                 };
                 (kind, wins.servers.clone(), wins.timeout)
             }
-            Whereabouts::Forwarders(all) => {
+            AnswerAt::Forwarders(all) => {
                 (ErrandKind::Forward(DnsBody::Query), beyond(all, &asker), FORWARDER_TIMEOUT)
             }
         };

@@ -81,7 +81,7 @@ pub struct DnsServerConfig {
 }
 
 /// Where the answer for a name is.
-pub(super) enum Whereabouts<'a> {
+pub(super) enum AnswerAt<'a> {
     Here(DnsAnswer),
     Alias(&'a DnsName),
     Wins(&'a Zone),
@@ -99,11 +99,12 @@ impl DnsServerConfig {
         }
     }
 
-    /// `is_target`: an alias has led here. GlobalNames is not asked then, or `erp` could not point at `erp.plant`.
-    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> Whereabouts<'_> {
+    /// `is_target`: an alias has led here. GlobalNames is not asked then, or `erp` could not point at
+    /// `erp.plant`.
+    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerAt<'_> {
         let zone = match self.zone_of(name) {
             Ok(place) => &self.zones[place],
-            Err(forwarders) => return Whereabouts::Forwarders(forwarders),
+            Err(forwarders) => return AnswerAt::Forwarders(forwarders),
         };
         let is_at_top = name.parent().as_ref() == Some(&zone.name);
         let leads_on = |data: &&ZoneData| !matches!(data, ZoneData::Alias(to) if to == name);
@@ -114,13 +115,13 @@ impl DnsServerConfig {
             .filter(leads_on);
         let (local, ttl) = (zone.records.get(name), seconds(zone.ttl));
         match if self.global_names_first { global.or(local) } else { local.or(global) } {
-            Some(ZoneData::Addresses(all)) => Whereabouts::Here(DnsAnswer::of(all.clone(), ttl)),
+            Some(ZoneData::Addresses(all)) => AnswerAt::Here(DnsAnswer::of(all.clone(), ttl)),
             Some(ZoneData::Registered(all, ttl)) => {
-                Whereabouts::Here(DnsAnswer::of(all.clone(), *ttl))
+                AnswerAt::Here(DnsAnswer::of(all.clone(), *ttl))
             }
-            Some(ZoneData::Alias(to)) => Whereabouts::Alias(to),
-            None if is_at_top && !zone.wins.servers.is_empty() => Whereabouts::Wins(zone),
-            None => Whereabouts::Here(DnsAnswer::of(Vec::new(), ttl)),
+            Some(ZoneData::Alias(to)) => AnswerAt::Alias(to),
+            None if is_at_top && !zone.wins.servers.is_empty() => AnswerAt::Wins(zone),
+            None => AnswerAt::Here(DnsAnswer::of(Vec::new(), ttl)),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! DNS in scenarios: resolvers of hosts, and servers with their zones.
 
 mod client;
+mod narrator;
 mod packets;
 mod plan;
 mod reading;
@@ -31,7 +32,7 @@ pub static DNS: Protocol = Protocol {
         watcher: watch::watcher,
         measures: &[(Heading::Servers, watch::MEASURES)],
         ranks: &[("dns.", Rank::Middle)],
-        narrator: watch::narrator,
+        narrator: narrator::narrator,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

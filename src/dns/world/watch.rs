@@ -1,13 +1,12 @@
-//! What DNS servers did: in figures, and in words.
+//! What DNS servers did, in figures.
 
 use super::server::DnsNews;
 use crate::base::SimTime;
 use crate::dns::{DnsServerEvent, DnsStatus};
-use crate::measure::IncidentKind::{Change, Decision, Routine};
 use crate::measure::definition::{Definition, measures};
 use crate::measure::{Counts, Heading, Readings, Watcher};
-use crate::scenario::{Narrator, Plan, Saying};
-use crate::sim::{Happening, World};
+use crate::scenario::Plan;
+use crate::sim::Happening;
 use std::sync::Arc;
 
 measures! {
@@ -43,33 +42,5 @@ impl Watcher for DnsCounts {
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
         out.under(Heading::Servers).extend(self.0.measures(&[]));
-    }
-}
-
-struct DnsNarrator;
-
-pub(super) fn narrator(_: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
-    Some(Box::new(DnsNarrator))
-}
-
-impl Narrator for DnsNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, _: &World) -> Option<Saying> {
-        let DnsNews(name, event) = happening.what.news()?;
-        let (kind, says) = match event {
-            DnsServerEvent::Answered(DnsStatus::Done) => return None,
-            DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
-            DnsServerEvent::WinsSaid(Some(at)) => {
-                (Change, format!("learns from WINS that {name} is at {at}"))
-            }
-            DnsServerEvent::WinsSaid(None) => {
-                (Routine, format!("learns that WINS does not know {name}"))
-            }
-            DnsServerEvent::WinsSilent => (Decision, format!("has asked WINS for {name} in vain")),
-            DnsServerEvent::Updated => (Change, format!("takes an update of {name}")),
-            DnsServerEvent::UpdateRefused(why) => {
-                (Decision, format!("refuses an update of {name}: {why}"))
-            }
-        };
-        Some((kind, says, super::packets::about(name)))
     }
 }

@@ -27,7 +27,7 @@ use crate::sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::ScopeId;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
-use crate::wire::name_service::{NodeType, PORT};
+use crate::wire::name_service::{NamePacket, NodeType, Opcode, PORT};
 use acting::Acting;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -223,6 +223,18 @@ impl Names {
         }
     }
 
+    /// Whether this is a query that the host's own server would answer if it ran. NetBT says nothing then,
+    /// unless the name is its own: a stopped service costs its clients their whole time-out.
+    fn is_for_stopped_server(&self, bytes: &[u8]) -> bool {
+        let is_stopped = self.wins.is_some() && !self.is_clustered() && self.wins().is_none();
+        let is_own = |name| self.netbt().is_some_and(|netbt| netbt.holds_on(&name, None));
+        is_stopped
+            && NamePacket::decode(bytes).is_ok_and(|packet| {
+                let is_query = packet.opcode() == Opcode::Query && packet.flags.recursion_desired();
+                is_query && packet.question.is_some_and(|question| !is_own(question.name))
+            })
+    }
+
     /// The place of a further address.
     fn place_of(&self, number: u16) -> Option<usize> {
         self.further.iter().position(|further| further.number == number)
@@ -269,7 +281,9 @@ impl Service for Names {
         let at = self.further.iter().position(is_at).map_or(At::Own, At::Further);
         let (first, runs) = (desk.adapter().2, at == self.seat() && self.wins().is_some());
         let Some(part) = self.wins.as_mut().filter(|part| runs && part.hears(to, first)) else {
-            self.tell_netbt(at, input(), desk);
+            if at != At::Own || !self.is_for_stopped_server(bytes) {
+                self.tell_netbt(at, input(), desk);
+            }
             return None;
         };
         part.note_asked_adapter(from, to, first);

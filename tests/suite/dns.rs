@@ -1,0 +1,333 @@
+//! How hosts find short names, version by version, against what is documented and what was measured
+//! (`docs/dns.md`); and what DNS servers do for them.
+
+use crate::lab::{figure, plan, run};
+use proptest::prelude::*;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm::base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm::dns::*;
+use winstorm::measure::RunResult;
+use winstorm::scenario::LaterWindows;
+
+/// WINS has its names at 10.9.0.1, DNS at 10.9.0.2. Nobody has 10.1.0.201 and what follows.
+const NETWORK: &str = "title = 'dns'
+duration = '2h'
+subnet = { servers = '10.1.0.0/24', office = '10.2.0.0/24' }
+router.core = { on = ['servers', 'office'] }
+[host.wins]
+on = 'servers'
+wins.statics = [
+    { name = 'WONLY', addresses = ['10.9.0.1'] },
+    { name = 'BOTH', addresses = ['10.9.0.1'] },
+    { name = 'A.B', addresses = ['10.9.0.1'] },
+]
+[host.dns]
+on = 'servers'
+profile = 'w2019'
+dns_server.global_names = { clash = '10.9.0.3' }
+[[host.dns.dns_server.zones]]
+name = 'corp.example'
+records = { donly = '10.9.0.2', both = '10.9.0.2', clash = '10.9.0.2', a = 'b', b = 'a' }
+";
+const WINS: &str = "nbt.servers = ['wins']\n";
+const DNS: &str = "dns.servers = ['dns']\ndns.domain = 'corp.example'\n";
+
+fn step(at: &str, what: &str) -> String {
+    format!("\n[[step]]\nat = '{at}'\n{what}\n")
+}
+
+fn asks(at: &str, name: &str) -> String {
+    step(at, &format!("lookup = {{ host = 'desk', name = '{name}' }}"))
+}
+
+fn with_desk(profile: &str, more: &str) -> String {
+    format!("{NETWORK}[host.desk]\non = 'office'\nprofile = '{profile}'\n{more}")
+}
+
+/// The last byte of what each look-up found, `-` for nothing.
+fn found(result: &RunResult) -> String {
+    let said = result.notable.iter().filter_map(|it| match it.what.split_once("desk finds ") {
+        Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
+        None => it.what.contains("does not find it").then_some("-"),
+    });
+    Vec::from_iter(said).join(" ")
+}
+
+/// What one look-up at 15 minutes finds, and after how many seconds.
+fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
+    let result = run(&(with_desk(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));
+    (found(&result), figure(&result, "lookup.time"))
+}
+
+/// Compares with `ADDRESS SECONDS`. What was measured includes the start of a program, about 0.1 s.
+#[track_caller]
+fn comes_to(wanted: &str, profile: &str, more: &str, name: &str) {
+    let ((address, seconds), (found, took)) =
+        (wanted.split_once(' ').unwrap(), look_up(profile, more, name));
+    let slack = if profile == "samba" { 0.11 } else { 0.02 };
+    let is_near = (took - seconds.parse::<f64>().unwrap()).abs() <= slack;
+    assert!(found == address && is_near, "{profile} {name}: {found} {took}, not {wanted}\n{more}");
+}
+
+#[test]
+fn a_samba_host_takes_the_times_that_were_measured() {
+    let programs = [
+        ("dns.order = ['hosts', 'dns']", "00"),
+        ("", "00"),
+        ("dns.order = ['hosts', 'netbios', 'dns']", "00"),
+        ("", "20"),
+    ];
+    // nsswitch `files dns`, `files dns wins`, `files wins dns`; smbclient.
+    let measured = [
+        ("WONLY", "", ["- 0", "1 0", "1 0", "1 0.1"]),
+        ("WONLY", "'wins'", ["- 0", "- 2.3", "- 2.3", "- 2.6"]),
+        ("WONLY", "'dns'", ["- 20", "1 20", "1 0", "1 0.1"]),
+        ("DONLY", "", ["2 0", "2 0", "2 0.3", "2 0.1"]),
+        ("DONLY", "'wins'", ["2 0", "2 0", "2 2.3", "2 2.1"]),
+        ("DONLY", "'dns'", ["- 20", "- 20.3", "- 20.3", "- 20.6"]),
+        ("BOTH", "", ["2 0", "2 0", "1 0", "1 0.1"]),
+        ("BOTH", "'wins'", ["2 0", "2 0", "2 2.3", "2 2.1"]),
+        ("BOTH", "'wins', 'dns'", ["- 20", "- 22.3", "- 22.3", "- 22.6"]),
+        ("NOBODY", "", ["- 0", "- 0.3", "- 0.3", "- 0.6"]),
+    ];
+    for (name, dead, row) in measured {
+        let dies = if dead.is_empty() {
+            String::new()
+        } else {
+            step("10min", &format!("shut_down = [{dead}]"))
+        };
+        for ((order, suffix), wanted) in programs.into_iter().zip(row) {
+            comes_to(
+                wanted,
+                "samba",
+                &format!("{WINS}{DNS}{order}{dies}"),
+                &format!("{name}#{suffix}"),
+            );
+        }
+    }
+    let silent = step("10min", "shut_down = 'dns'");
+    comes_to("- 5", "samba", &format!("{WINS}{DNS}dns.library = 'musl'{silent}"), "WONLY#00");
+    comes_to("- 3.1", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'"), "WONLY#00");
+    comes_to("- 120", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'{silent}"), "WONLY#00");
+}
+
+#[test]
+fn two_seconds_without_wins_cost_samba_ten_minutes() {
+    let outage = step("299s", "stop_wins = 'wins'") + &step("312s", "start_wins = 'wins'");
+    let lookups = ["5min", "14min", "16min"].map(|at| asks(at, "WONLY#20")).concat();
+    assert_eq!(found(&run(&with_desk("samba", &format!("{WINS}{DNS}{outage}{lookups}")))), "- - 1");
+}
+
+#[test]
+fn each_version_gives_a_silent_dns_server_its_time() {
+    let silent = format!("{WINS}dns = {{ servers = ['10.1.0.201'], domain = 'corp.example' }}");
+    let times = [
+        ("45", "nt40-sp3"),
+        ("15", "nt40"),
+        ("17", "w2k"),
+        ("10", "xp w2k3"),
+        ("10.2", "vista w7 w2008"),
+        ("0", "w8 w2012"),
+        ("7", "w10 w11 w2016 w2019 w2022 w2025"),
+    ];
+    for (seconds, profiles) in times {
+        profiles
+            .split(' ')
+            .for_each(|it| comes_to(&format!("1 {seconds}"), it, &silent, "WONLY#00"));
+    }
+    let is_tried = |word| times.iter().any(|(_, all)| all.split(' ').any(|it| it == word));
+    assert!(LaterWindows::ALL.iter().all(|it| is_tried(it.word)));
+    comes_to("1 0", "xp", &silent, "WONLY#20");
+}
+
+#[test]
+fn further_dns_servers_have_their_turn() {
+    for (wanted, profile, silent) in [
+        ("2 1", "w7", 1),
+        ("2 2", "w7", 2),
+        ("2 4", "w7", 3),
+        ("2 3", "w2k", 1),
+        ("2 5", "samba", 1),
+    ] {
+        let before = String::from_iter((1..=silent).map(|n| format!("'10.1.0.20{n}', ")));
+        comes_to(wanted, profile, &DNS.replace("'dns'", &(before + "'dns'")), "DONLY#00");
+    }
+}
+
+#[test]
+fn sources_are_asked_in_their_order() {
+    let both = &format!("{WINS}{DNS}");
+    let with = |more: &str| format!("{both}{more}");
+    comes_to(
+        "7 0",
+        "w11",
+        &with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 desk']"),
+        "desk",
+    );
+    comes_to("4 0", "w11", &with("dns.hosts_file = ['10.9.0.4 x both # old']"), "BOTH#20");
+    comes_to("2 0", "w11", both, "BOTH#20");
+    comes_to("1 0", "w11", both, "BOTH#03");
+    comes_to("1 0", "nt40", both, "BOTH#20");
+    comes_to("2 0", "nt40", both, "BOTH#00");
+    comes_to("1 0", "w11", both, "WONLY#20");
+    comes_to("1 0.2", "w11", &with("dns.netbios_last = true"), "WONLY#20");
+    comes_to("5 2.45", "w7", &with("nbt.lmhosts = ['10.9.0.5 OLD']"), "OLD#20");
+    comes_to("1 0", "w7", both, "A.B#00");
+    comes_to("- 0", "w11", both, "A.B#00");
+    comes_to("- 6.75", "w11", &with(&step("10min", "stop_wins = 'wins'")), "WONLY#20");
+}
+
+#[test]
+fn a_domain_is_shortened_unless_there_is_a_search_list() {
+    let deep = &DNS.replace("corp.", "x.y.z.corp.");
+    comes_to("2 0", "xp", deep, "DONLY#00");
+    comes_to("- 2.25", "nt40", deep, "DONLY#00");
+    comes_to("- 2.25", "xp", &format!("{DNS}dns.search = ['x.corp.example']"), "DONLY#00");
+}
+
+#[test]
+fn neighbours_answer_without_netbios_but_not_beyond_a_router() {
+    for (wanted, on, keys) in [
+        ("9 0", ("office", 2), "mdns = false"),
+        ("9 0", ("office", 2), "llmnr = false"),
+        ("- 0.2", ("office", 2), "llmnr = false, mdns = false"),
+        ("- 0.2", ("servers", 1), ""),
+    ] {
+        let peer = format!(
+            "on = '{}'\naddress = '10.{}.0.9'\nprofile = 'w11'\nnbt = false\ndns = {{ {keys} }}",
+            on.0, on.1
+        );
+        comes_to(wanted, "w11", &format!("nbt = false\ndns = true\n[host.peer]\n{peer}"), "peer");
+    }
+}
+
+#[test]
+fn a_yes_is_kept_for_its_time_and_a_no_for_a_quarter_of_an_hour() {
+    let set = |at, to| {
+        step(
+            at,
+            &format!("set_zone = {{ server = 'dns', zone = 'corp.example', records.new = {to} }}"),
+        )
+    };
+    let lookups =
+        ["5min", "19min", "21min", "80min", "82min"].map(|at| asks(at, "NEW#00")).concat();
+    let story = [DNS, &set("6min", "'10.9.0.6'"), &set("22min", "[]"), &lookups].concat();
+    assert_eq!(found(&run(&with_desk("w11", &story))), "- - 6 6 -");
+    assert_eq!(found(&run(&with_desk("samba", &story))), "- 6 6 - -");
+}
+
+#[test]
+fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
+    let server = "dhcp = true\nbrowser = true\n[host.dhcp]\non = 'office'\n[host.dhcp.dhcp_server]
+        scopes = [{ subnet = 'office', range = '10.2.0.50..10.2.0.60' }]
+        lease = '10min'\nwins = ['wins']\nnetbios = false";
+    let set =
+        |at, on| step(at, &format!("set_dhcp_options = {{ server = 'dhcp', netbios = {on} }}"));
+    let lookups = ["5min", "20min", "40min"].map(|at| asks(at, "WONLY#20")).concat();
+    let role = |kind, from, until| {
+        format!(
+            "[[expect]]\n{kind} = '{from}'\nfrom = '{from}'\nuntil = '{until}'\nbrowser_role = {{ hosts = 'desk', role = 'master' }}\n"
+        )
+    };
+    let roles = role("never", "0s", "10min")
+        + &role("always", "20min", "30min")
+        + &role("never", "40min", "2h");
+    let story = [server, &set("10min", true), &set("30min", false), &lookups, &roles].concat();
+    let result = run(&with_desk("xp", &story));
+    assert_eq!((&*found(&result), result.first_failure()), ("- 1 -", None));
+    assert_eq!(found(&run(&with_desk("nt40", &story))), "1 1 1");
+}
+
+#[test]
+fn an_option_changes_in_one_scope_only() {
+    let story = |subnet| {
+        let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = 'servers'\n[host.dhcp.dhcp_server]
+            lease = '10min'\nwins = ['wins']
+            scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = '10.1.0.50' }]";
+        server.to_string()
+            + &step(
+                "2min",
+                &format!(
+                    "set_dhcp_options = {{ server = 'dhcp', subnet = '{subnet}', wins = [] }}"
+                ),
+            )
+    };
+    comes_to("1 0", "xp", &story("servers"), "WONLY#20");
+    comes_to("- 2.25", "xp", &story("office"), "WONLY#20");
+}
+
+#[test]
+fn servers_that_are_typed_in_count_at_once_and_after_a_restart() {
+    let typed = step("2min", "set_wins_servers = { hosts = 'desk', servers = ['wins'] }");
+    comes_to("1 0", "xp", &typed, "WONLY#20");
+    comes_to(
+        "1 0",
+        "xp",
+        &(typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'desk'"),
+        "WONLY#20",
+    );
+}
+
+#[test]
+fn an_update_reaches_a_server_of_the_zone_that_was_away() {
+    let others = format!(
+        "[host.files]\non = 'servers'\naddress = '10.1.0.77'\nprofile = 'w2022'\n{DNS}
+         [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ name = 'corp.example' }}]"
+    );
+    let desk = DNS.replace("'dns'", "'second'");
+    comes_to("77 0", "w11", &(desk.clone() + &others), "files");
+    comes_to(
+        "- 2.25",
+        "w11",
+        &(desk + &others.replace("example' }", "example', dynamic_update = false }")),
+        "files",
+    );
+}
+
+#[test]
+fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
+    comes_to("3 0", "w11", DNS, "CLASH#20");
+    let text = with_desk("w11", DNS)
+        .replace("dns_server.global", "dns_server.global_names_first = false\ndns_server.global");
+    assert_eq!(found(&run(&(text + &asks("5min", "CLASH#20")))), "2");
+    comes_to("- 2.25", "w11", DNS, "A#20");
+}
+
+#[test]
+fn a_zone_asks_its_wins_servers_in_turn_for_the_workstations_name() {
+    let text = with_desk("samba", &format!("nbt = false\n{DNS}"));
+    let text = text.replace("records =", "wins = ['10.1.0.201', 'wins']\nrecords =");
+    let lookups =
+        asks("5min", "WONLY#20") + &asks("6min", "BOTH#20") + &step("7min", "stop_wins = 'wins'");
+    let text = text + &lookups + &asks("19min", "WONLY#20") + &asks("21min", "WONLY#20");
+    let result = run(&text);
+    assert_eq!((&*found(&result), figure(&result, "lookup.time").round()), ("1 2 1 -", 4.0));
+    assert_eq!(found(&run(&text.replace("'WONLY',", "'WONLY#20',"))), "- 2 - -");
+}
+
+#[test]
+fn damaged_messages_neither_stop_a_server_nor_keep_it_busy() {
+    let plan = plan(&NETWORK.replace("records =", "wins = ['wins']\nrecords ="));
+    let config = plan.dns_servers().next().unwrap().1;
+    let here = vec![Ipv4Addr::new(10, 0, 0, 1)];
+    let bodies = [
+        DnsBody::Query,
+        DnsBody::Update(here.clone(), 1),
+        DnsBody::Answer(DnsAnswer::of(here.clone(), 1)),
+    ];
+    let whole = bodies.map(|body| {
+        DnsMessage { id: 1, name: "x.corp.example".parse().unwrap(), body }.encode(false)
+    });
+    proptest!(|(edits: Vec<(u8, u8, u8)>)| {
+        let (mut server, mut out) = (DnsServer::new(config.clone()), Outbox::default());
+        for (which, place, byte) in edits {
+            let mut bytes = whole[usize::from(which % 3)].clone();
+            let place = usize::from(place) % bytes.len();
+            bytes[place] = byte;
+            let from = SocketAddrV4::new(here[0], [53, 137][usize::from(which % 2)]);
+            server.handle((from, &bytes), Now { time: SimTime::ZERO, wall: WallTime(0) }, &mut out);
+        }
+        server.on_deadline(Now { time: SimTime(3_000_000_000), wall: WallTime(0) }, &mut out);
+        prop_assert_eq!(server.next_deadline(), None);
+    });
+}

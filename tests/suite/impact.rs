@@ -1,0 +1,168 @@
+//! The answer to "what breaks?": who cannot reach what, since when, how long it takes, and in which order.
+
+use crate::lab::{figure, run, shipped_scenarios};
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use winstorm::explore::{self, RunOptions};
+use winstorm::measure::Verdict;
+use winstorm::measure::impact::Impact;
+use winstorm::measure::impact::ImpactKind::*;
+use winstorm::scenario::load_sweep;
+
+/// One name for each thing that can come of stopping WINS, and `files`, which is well.
+const OFFICE: &str = "title = 'office'
+duration = '1h'
+impact.since = '20min'
+subnet = { servers = '10.1.0.0/24', office = '10.2.0.0/24' }
+router.core = { on = ['servers', 'office'] }
+domain.corp = 'CORP'
+host.wins = { on = 'servers', wins.statics = [{ name = 'TWO', addresses = ['10.9.0.1'] }] }
+host.dns = { on = 'servers', dns_server.zones = [{ name = 'c.example', records = { two = '10.9.0.2', files = '10.1.0.9' } }] }
+host.files = { on = 'servers', address = '10.1.0.9', nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }
+host.archive = { on = 'servers', nbt.servers = ['wins'] }
+host.old = { on = 'servers', nbt.servers = ['wins'] }
+host.near = { on = 'office', nbt.servers = ['wins'] }
+host.lonely = { on = 'office', nbt.node_type = 'B' }
+host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'], dns = { servers = ['dns'], domain = 'c.example' } }
+host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'], dns = { servers = ['dns'], domain = 'c.example' } }
+workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
+workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
+workload.linux.lookups = { hosts = 'linux', names = ['TWO#20'], every = '1min', from = '5min' }
+workload.lonely.lookups = { hosts = 'lonely', names = ['files'], every = '1min', from = '5min' }
+workload.rare.lookups = { hosts = 'near', names = ['files'], every = '3000d' }
+[[step]]
+at = '20min'
+stop_wins = 'wins'
+";
+
+fn impact(text: &str) -> Impact {
+    run(text).impact.expect("it was asked for")
+}
+
+#[test]
+fn each_harm_is_told_in_the_order_of_urgency() {
+    let result = run(OFFICE);
+    let findings = result.impact.as_ref().unwrap().findings();
+    let told =
+        Vec::from_iter(findings.iter().map(|(harm, all)| (*harm, &*all[0].name, all[0].hosts())));
+    let wanted = [
+        (NotFound, "CORP<1C>", 1),
+        (NotFound, "OLD<20>", 5),
+        (NotFound, "ARCHIVE<20>", 1),
+        (Elsewhere, "TWO<20>", 1),
+        (Slower, "NEAR<20>", 5),
+        (FailedBefore, "FILES<20>", 1),
+        (NotAsked, "FILES<20>", 1),
+    ];
+    assert_eq!(told, wanted);
+    assert_eq!(
+        ["cut_off", "slowed"].map(|it| figure(&result, &format!("impact.{it}"))),
+        [6.0, 0.0]
+    );
+    let (archive, worst) = (findings[2].1[0], findings[2].1[0].worst.as_ref().unwrap());
+    assert_eq!(
+        [&worst.named[0], &archive.before.way, &worst.way],
+        ["desk-2", "WINS", "DNS does not have it"]
+    );
+    assert_eq!(archive.after.took_ns.unwrap() / 10_000_000, 675);
+}
+
+#[test]
+fn asking_changes_no_run_and_what_has_healed_cuts_nobody_off() {
+    assert_eq!(run(OFFICE).digest, run(&OFFICE.replace("impact.since = '20min'", "")).digest);
+    let healed = impact(&format!("{OFFICE}[[step]]\nat = '35min'\nstart_wins = 'wins'"));
+    assert_eq!((healed.cut_off, healed.slowed, healed.findings()[0].0), (0, 6, Interrupted));
+    let unchanged = impact(&OFFICE.replace("stop_wins", "reload_cache"));
+    assert_eq!(
+        (unchanged.cut_off, unchanged.slowed, unchanged.findings()[0].0),
+        (0, 0, FailedBefore)
+    );
+}
+
+#[test]
+fn of_several_runs_the_worst_counts_and_one_that_asked_settles_it() {
+    let runs = [
+        impact(OFFICE),
+        impact(&OFFICE.replace("stop_wins", "reload_cache").replace("3000d", "1min")),
+    ];
+    let all = Impact::of_all(runs.iter()).unwrap();
+    assert_eq!(
+        (all.cut_off, all.names_lost(), all.findings().last().unwrap().0),
+        (6, 4, FailedBefore)
+    );
+}
+
+#[test]
+fn without_a_look_up_since_nothing_is_measured() {
+    let result = run(&OFFICE.replace("from = '5min'", "until = '15min'"));
+    assert!(result.measures.iter().all(|it| !it.name.starts_with("impact.")));
+    assert!(result.impact.unwrap().findings().iter().all(|(harm, _)| *harm == NotAsked));
+}
+
+#[test]
+fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
+    let folder = tempfile::tempdir().unwrap();
+    let plans = "[vary.plan]\nas-it-is.remove = 'step'\noff = {}";
+    std::fs::write(folder.path().join("office.toml"), [OFFICE, plans].concat()).unwrap();
+    let winstorm = |line: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+        let output = command
+            .current_dir(&folder)
+            .args(line.split(' '))
+            .args(["--measure", "impact.slowed"])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let read = |path: &str| std::fs::read_to_string(folder.path().join(path)).unwrap();
+    let said = winstorm("sweep office.toml --seeds 1..2");
+    assert!(
+        said.starts_with("DONE") && said.lines().all(|line| line.chars().count() <= 100),
+        "{said}"
+    );
+    for text in [said, read("out/office/report.html")] {
+        for part in [
+            "as-it-is, since 00:20:00: nothing breaks",
+            "6 machines cut off from 4 names",
+            "desk-{1..5}",
+            "6.75 s",
+        ] {
+            assert!(text.contains(part), "no {part} in {text}");
+        }
+    }
+    assert!(read("out/office/impact.csv").contains("\noff,not-found,CORP<1C>,desk-2,1,"));
+    winstorm("sweep office.toml --seeds 1..2 --shard 1/2 --out a");
+    winstorm("sweep office.toml --seeds 1..2 --shard 2/2 --out b");
+    winstorm("chart b a --out both");
+    for file in ["impact.csv", "summary.json", "report.html"] {
+        assert!(read(&format!("both/{file}")) == read(&format!("out/office/{file}")), "{file}");
+    }
+}
+
+#[test]
+fn every_way_of_every_plan_and_story_ends_as_it_says_and_not_all_alike() {
+    let mut files = shipped_scenarios();
+    files.retain(|path| path.starts_with("scenarios/retire"));
+    let stories =
+        files.iter().filter(|path| path.parent() != Some(Path::new("scenarios/retire"))).count();
+    assert!(stories >= 12 && files.len() - stories >= 7);
+    for path in files {
+        let sweep = load_sweep(&path, &[], &[]).unwrap();
+        let mut outcomes = Vec::from_iter((0..sweep.combinations.len()).map(|way| {
+            let result =
+                explore::run("", &Arc::new(sweep.combination(way).unwrap()), RunOptions::default())
+                    .unwrap();
+            assert!(
+                !result.only_asks() && result.verdict() == Verdict::Pass,
+                "{path:?} {way}: {:?}",
+                result.expectations
+            );
+            result.impact.map(|it| (it.cut_off, it.slowed))
+        }));
+        outcomes.dedup();
+        // That its cure changes nothing is the point of this one.
+        assert_eq!(outcomes.len() == 1, path.ends_with("busy-but-not-needed.toml"), "{path:?}");
+    }
+}
