@@ -15,9 +15,9 @@ const PAGE_LISTED_MAX: usize = 40;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
 const OVERVIEW: [&str; 4] = ["plan", "machines cut off", "from names", "others slowed"];
-const LEGEND: &str = "The most urgent first. since: from the change to the first such look-up; caches and leases hide it \
-     for a while. takes: the longest look-up now, and one before. Of several seeds the worst counts. Only names \
-     that the scenario's hosts ask for are judged.";
+const LEGEND: &str = "The most urgent first. since: from the change to the first such look-up; caches and leases \
+     hide it for a while. takes: the longest look-up now, and one before. Of several seeds the worst counts. \
+     Only names that the scenario's hosts ask for are judged.";
 
 /// Settings by name, each with what came of it; a single run has no name.
 pub(super) type Impacts = [(String, Impact)];

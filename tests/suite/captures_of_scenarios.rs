@@ -21,7 +21,7 @@ const RUNS: [(&str, &str); 12] = [
     ("dhcp/new-wins-by-option-44.toml", "07:50"),
     ("kb/Q187742.toml", "20min"),
     // DNS with updates and service records, LLMNR, mDNS.
-    ("retire/option-44-first.toml", "20min"),
+    ("retire/option-44-first.toml", "3h"),
     ("retire/stories/domain-records-lost.toml", "20min"),
     // Both nodes form and join, and one loses power.
     ("cluster/failover.toml", "45min"),

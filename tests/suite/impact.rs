@@ -18,14 +18,18 @@ subnet = { servers = '10.1.0.0/24', office = '10.2.0.0/24' }
 router.core = { on = ['servers', 'office'] }
 domain.corp = 'CORP'
 host.wins = { on = 'servers', wins.statics = [{ name = 'TWO', addresses = ['10.9.0.1'] }] }
-host.dns = { on = 'servers', dns_server.zones = [{ name = 'c.example', records = { two = '10.9.0.2', files = '10.1.0.9' } }] }
-host.files = { on = 'servers', address = '10.1.0.9', nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }
+host.dns = { on = 'servers',
+    dns_server.zones = [{ name = 'c.example', records = { two = '10.9.0.2', files = '10.1.0.9' } }] }
+host.files = { on = 'servers', address = '10.1.0.9',
+    nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }
 host.archive = { on = 'servers', nbt.servers = ['wins'] }
 host.old = { on = 'servers', nbt.servers = ['wins'] }
 host.near = { on = 'office', nbt.servers = ['wins'] }
 host.lonely = { on = 'office', nbt.node_type = 'B' }
-host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'], dns = { servers = ['dns'], domain = 'c.example' } }
-host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'], dns = { servers = ['dns'], domain = 'c.example' } }
+host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'],
+    dns = { servers = ['dns'], domain = 'c.example' } }
+host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'],
+    dns = { servers = ['dns'], domain = 'c.example' } }
 workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
 workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
 workload.linux.lookups = { hosts = 'linux', names = ['TWO#20'], every = '1min', from = '5min' }
