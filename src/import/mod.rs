@@ -1,4 +1,5 @@
 //! A living network becomes a scenario.
 
+pub mod anonymous;
 pub mod facts;
 pub mod formats;

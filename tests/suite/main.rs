@@ -7,6 +7,7 @@
 //! `tests/memory`. Shared fixtures: `lab` (whole runs from a scenario's text), `loopback_support` (the
 //! program as a server, and clients), `cluster_support`, `net_support`.
 
+mod anonymous;
 mod ask;
 mod audit;
 mod audit_files;
@@ -37,6 +38,7 @@ mod expectations;
 mod faults_bite;
 mod figures;
 mod files_of_commands;
+mod formats;
 mod fuzz;
 mod fuzzing;
 mod impact;

@@ -9,6 +9,7 @@ pub mod browser_host;
 pub mod corpus;
 pub mod decoders;
 pub mod dhcp;
+pub mod exports;
 pub mod mutate;
 pub mod server;
 
@@ -62,7 +63,7 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: [Target; 15] = [
+pub const TARGETS: [Target; 16] = [
     Target {
         name: "name_service",
         run: decoders::name_service,
@@ -88,6 +89,7 @@ pub const TARGETS: [Target; 15] = [
         seeds: corpus::announcements,
         script: false,
     },
+    Target { name: "exports", run: exports::export, seeds: exports::seeds, script: false },
     Target { name: "cluster", run: decoders::cluster, seeds: corpus::cluster, script: false },
     Target { name: "dhcp", run: dhcp::message, seeds: dhcp::seeds, script: false },
     Target { name: "dhcp_machines", run: dhcp::machines, seeds: dhcp::seeds, script: false },

@@ -1,0 +1,193 @@
+//! `--anonymous`: other names and addresses, so that a scenario can be shown to strangers.
+//!
+//! It acts on the facts, before anything is written from them: no comment or message can show what it
+//! never saw. Every field of every fact is named here, so a new one does not compile until it is judged.
+
+mod addresses;
+mod names;
+
+use super::facts::*;
+use crate::net::Prefix;
+use crate::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
+use crate::wire::{CodePage, NetbiosName, ScopeId};
+use addresses::Renumbering;
+use names::Pseudonyms;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// Replaces names, addresses and the names of files, alike in all exports; of quoted lines only the shape
+/// is left. Suffixes, times, counts, the last 16 bits of addresses and the last digits of names stay.
+pub fn disguise(exports: &mut [Export]) {
+    let (addresses, files) = Default::default();
+    let mut masks = Masks { is_learning: true, names: Pseudonyms::new(), addresses, files };
+    exports.iter_mut().for_each(|export| export.hide(&mut masks));
+    masks.addresses.settle();
+    masks.is_learning = false;
+    exports.iter_mut().for_each(|export| export.hide(&mut masks));
+}
+
+struct Masks {
+    /// The first pass only looks, so that nothing real is given to something else.
+    is_learning: bool,
+    names: Pseudonyms,
+    addresses: Renumbering,
+    files: BTreeMap<Arc<str>, Arc<str>>,
+}
+
+/// What may tell whose network it is.
+trait Telltale {
+    fn hide(&mut self, masks: &mut Masks);
+}
+
+/// For each type: the fields that are hidden; those that stay.
+macro_rules! telltale {
+    ($($type:ident { $($hidden:ident)* ; $($kept:ident)* })*) => {$(
+        impl Telltale for $type {
+            fn hide(&mut self, masks: &mut Masks) {
+                let $type { $($hidden,)* $($kept: _,)* } = self;
+                $($hidden.hide(masks);)*
+            }
+        }
+    )*};
+}
+
+telltale! {
+    Export { file database_of records servers dhcp lmhosts zones clients remarks; format }
+    Cite { file; line }
+    RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
+    WinsServerFact { at name address settings partners persona_non_grata; is_samba }
+    PartnerFact { at partner; pull push }
+    DhcpServerFact { at server options scopes reservations; }
+    ScopeFact { at subnet name ranges excluded options; active }
+    ReservationFact { at address name options; }
+    OptionFacts { wins netbios_scope router dns domain; node_type netbios lease }
+    ZoneFact { at name servers addresses aliases wins; dynamic_update }
+    WinsLookupFact { at servers; timeout cache }
+    ClientFact { at name addresses workgroup options search; is_samba by_dhcp is_proxy server_type }
+    LmhostsMapping { name address keywords; exact }
+    LmhostsKeywords { domain group; preload multihomed }
+}
+
+impl Telltale for String {
+    fn hide(&mut self, masks: &mut Masks) {
+        match masks.is_learning {
+            true => masks.names.learn(self),
+            false => *self = masks.names.of(self),
+        }
+    }
+}
+
+/// Letters in the code page. A byte that is none stays.
+impl Telltale for [u8] {
+    fn hide(&mut self, masks: &mut Masks) {
+        let page = CodePage::current();
+        let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
+        let mut text: String = self.iter().map(letter).collect();
+        text.hide(masks);
+        for (byte, letter) in self.iter_mut().zip(text.chars()) {
+            *byte = page.encode(letter).filter(|_| letter.is_alphanumeric()).unwrap_or(*byte);
+        }
+    }
+}
+
+impl Telltale for NetbiosName {
+    fn hide(&mut self, masks: &mut Masks) {
+        let mut bytes = *self.as_bytes();
+        bytes[..15].hide(masks);
+        *self = NetbiosName::from_bytes(bytes);
+    }
+}
+
+impl Telltale for ScopeId {
+    fn hide(&mut self, masks: &mut Masks) {
+        let mut bytes = self.as_bytes().to_vec();
+        bytes[..].hide(masks);
+        *self = ScopeId::new(&bytes).or_else(|_| ScopeId::replicated(&bytes)).unwrap_or_default();
+    }
+}
+
+impl Telltale for Ipv4Addr {
+    fn hide(&mut self, masks: &mut Masks) {
+        match masks.is_learning {
+            true => masks.addresses.learn(*self, 32),
+            false => *self = masks.addresses.of(*self),
+        }
+    }
+}
+
+impl Telltale for Prefix {
+    fn hide(&mut self, masks: &mut Masks) {
+        if masks.is_learning {
+            return masks.addresses.learn(self.network(), self.bits());
+        }
+        let moved = Prefix::new(masks.addresses.of(self.network()), self.bits());
+        *self = moved.expect("it has the bits of a prefix");
+    }
+}
+
+/// The name of a file.
+impl Telltale for Arc<str> {
+    fn hide(&mut self, masks: &mut Masks) {
+        if !masks.is_learning {
+            let number = masks.files.len() + 1;
+            let known = masks.files.entry(self.clone());
+            *self = known.or_insert_with(|| format!("source-{number}").into()).clone();
+        }
+    }
+}
+
+impl Telltale for ExportRemark {
+    fn hide(&mut self, masks: &mut Masks) {
+        let ExportRemark { at, text, kind: _, why: _ } = self;
+        at.hide(masks);
+        let shape = |letter: char| match letter {
+            '0'..='9' => '0',
+            _ if letter == ' ' || letter.is_ascii_punctuation() => letter,
+            _ => 'x',
+        };
+        *text = text.chars().map(shape).collect();
+    }
+}
+
+impl Telltale for MachineRef {
+    fn hide(&mut self, masks: &mut Masks) {
+        match self {
+            MachineRef::Address(address) => address.hide(masks),
+            MachineRef::Name(name) => name.hide(masks),
+        }
+    }
+}
+
+impl Telltale for BTreeMap<&'static str, (Cite, SettingValue)> {
+    fn hide(&mut self, masks: &mut Masks) {
+        self.values_mut().for_each(|(at, _)| at.hide(masks));
+    }
+}
+
+impl<T: Telltale> Telltale for Option<T> {
+    fn hide(&mut self, masks: &mut Masks) {
+        self.iter_mut().for_each(|one| one.hide(masks));
+    }
+}
+
+impl<T: Telltale> Telltale for Vec<T> {
+    fn hide(&mut self, masks: &mut Masks) {
+        self.iter_mut().for_each(|one| one.hide(masks));
+    }
+}
+
+impl<A: Telltale, B: Telltale> Telltale for (A, B) {
+    fn hide(&mut self, masks: &mut Masks) {
+        self.0.hide(masks);
+        self.1.hide(masks);
+    }
+}
+
+impl<A: Telltale, B: Telltale, C: Telltale> Telltale for (A, B, C) {
+    fn hide(&mut self, masks: &mut Masks) {
+        self.0.hide(masks);
+        self.1.hide(masks);
+        self.2.hide(masks);
+    }
+}

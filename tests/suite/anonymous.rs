@@ -1,0 +1,58 @@
+//! `import --anonymous`: nothing real is left, and the network is the same.
+
+use crate::formats::samples;
+use std::collections::BTreeSet;
+use winstorm::import::anonymous::disguise;
+use winstorm::import::facts::Export;
+use winstorm::import::formats::read;
+
+/// Every name, comment and address of the samples has one of these.
+const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny yonder \
+    pfer showroom orchard pilgrims wheel elder ledger motto vault 10.7. aa:bb aa-bb exports/";
+
+fn secrets_in(text: &str) -> Vec<&'static str> {
+    let text = text.to_lowercase();
+    SECRETS.split(' ').filter(|secret| text.contains(secret)).collect()
+}
+
+fn disguised<const N: usize>(texts: [&str; N]) -> [Export; N] {
+    let mut exports = texts.map(|text| read("file", text.as_bytes()).unwrap());
+    disguise(&mut exports);
+    exports
+}
+
+#[test]
+fn no_fact_keeps_a_secret() {
+    let export =
+        |(name, text): (_, String)| read(&format!("exports/{name}"), text.as_bytes()).unwrap();
+    let mut exports: Vec<Export> = samples().into_iter().map(export).collect();
+    assert_eq!(secrets_in(&format!("{exports:?}")).join(" "), SECRETS);
+    disguise(&mut exports);
+    assert_eq!(secrets_in(&format!("{exports:?}")), [""; 0]);
+}
+
+#[test]
+fn what_was_one_stays_one() {
+    let [hosts, zone, dhcp] = disguised([
+        "10.64.0.5 ACCOUNTSRECEIVA\n10.65.9.6 DESK-007\n10.9.0.1 U81234567\n10.9.0.2 4711",
+        "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\ndesk-008 A 10.65.9.7",
+        "dhcp-range=10.64.0.9,10.65.255.9,255.254.0.0",
+    ]);
+    let name = |place: usize| hosts.lmhosts[place].1.name.text().to_lowercase();
+    let (zone, subnet) = (&zone.zones[0], dhcp.dhcp[0].scopes[0].subnet);
+    assert_eq!((&*zone.name, &zone.addresses[0].1[..15]), ("globalnames", &*name(0)));
+    assert_eq!(zone.addresses[1].1, name(1).replace("-007", "-008"));
+    assert!(!name(2).contains("8123") && name(3).parse::<u32>().unwrap() != 4711);
+    assert_eq!(zone.addresses[0].2, hosts.lmhosts[0].1.address);
+    let within: Vec<bool> =
+        hosts.lmhosts.iter().map(|line| subnet.contains(line.1.address)).collect();
+    assert_eq!(within, [true, true, false, false]);
+    assert!(!format!("{hosts:?}").contains("10.64."), "a real block is given to no other");
+}
+
+#[test]
+fn what_differed_still_differs_when_words_run_out() {
+    let names = ('A'..='Z').chain('0'..='9').chain("ÄÖÜ".chars());
+    let [export] = disguised([&names.map(|name| format!("10.0.0.1 {name}\n")).collect::<String>()]);
+    assert_eq!(export.lmhosts.iter().map(|line| line.1.name).collect::<BTreeSet<_>>().len(), 39);
+}

@@ -1,0 +1,409 @@
+//! Every format of `import`, on the made-up files of `tests/exports`: what is read, what is remarked, and
+//! that no encoding, cut or strange line changes that in silence.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::process::Command;
+use winstorm::base::SimDuration;
+use winstorm::import::facts::RemarkKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use winstorm::import::facts::SettingValue::{Flag, Number, Time};
+use winstorm::import::facts::{Export, MachineRef, OptionFacts, RemarkKind};
+use winstorm::import::formats::{Unreadable, read};
+use winstorm::wire::name_service::NodeType;
+use winstorm::wire::{CodePage, NetbiosName};
+
+/// Name and text of every sample.
+pub fn samples() -> Vec<(String, String)> {
+    let folder = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/exports"));
+    let named = |file: std::fs::DirEntry| {
+        (file.file_name().into_string().unwrap(), std::fs::read_to_string(file.path()).unwrap())
+    };
+    let mut all: Vec<_> = folder.unwrap().flatten().map(named).collect();
+    all.sort();
+    all
+}
+
+fn text_of(name: &str) -> String {
+    samples().into_iter().find(|sample| sample.0 == name).unwrap().1
+}
+
+/// Under a name that says nothing.
+fn of(text: &str) -> Export {
+    read("file", text.as_bytes()).unwrap()
+}
+
+fn sample(name: &str) -> Export {
+    of(&text_of(name))
+}
+
+fn ip(third: u8, fourth: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 7, third, fourth)
+}
+
+fn secs(count: u64) -> SimDuration {
+    SimDuration::from_secs(count)
+}
+
+fn remarked(export: &Export, kind: RemarkKind) -> Vec<u32> {
+    export.remarks.iter().filter(|remark| remark.kind == kind).map(|r| r.at.line).collect()
+}
+
+fn records(export: &Export) -> Vec<String> {
+    let all = export.records.iter().map(|r| {
+        let origin = if r.is_static { " static" } else { "" };
+        let version = r.version.map_or(String::new(), |version| format!(" v{version}"));
+        format!("{} {:?} {:?}{origin} {:?}{version}", r.name, r.kind, r.state, r.addresses)
+    });
+    all.collect()
+}
+
+#[test]
+fn winsdmp_in_both_radixes() {
+    let export = sample("winsdmp.txt");
+    let wanted = [
+        "KILN4<20> Unique Active [10.7.3.44] v4294967313",
+        "MÜHLE<00> Unique Released [10.7.3.45] v18",
+        "\"Odd, \\x22quirk\"<20> Multihomed Active static [10.7.3.46, 10.7.4.46] v19",
+        "POTTERY<1C> InternetGroup Active [10.7.9.5, 10.7.9.6] v20",
+        "POTTERY<1E> Group Tombstone [] v21",
+    ];
+    assert_eq!(records(&export), wanted);
+    assert_eq!(export.records[0].owner, Some(ip(9, 1)));
+    assert_eq!(export.records[0].expires.unwrap().secs(), 1_800_000_000);
+    assert_eq!(export.records[2].expires, None);
+    let hexadecimal = of("10.7.9.1,\"A\",20,17,0,0,0,10,0,1,1,10.7.3.4,\n");
+    assert_eq!(records(&hexadecimal), ["A<20> Unique Active [10.7.3.4] v16"]);
+    let short = of("10.7.9.1,\"A\",32,17,3,0,0,10,0,1,2,10.7.3.4\n");
+    assert_eq!(remarked(&short, NotUnderstood), [1]);
+    let padded = [b"10.7.9.1,\"AGENT", &[0xBE; 10][..], b"\",190,17,0,0,0,1,0,1,1,10.7.3.4\n"];
+    assert_eq!(read("file", &padded.concat()).unwrap().records[0].name.as_bytes()[5..], [0xBE; 11]);
+}
+
+#[test]
+fn netsh_wins_with_tags_positions_and_contexts() {
+    let export = sample("netsh-wins.txt");
+    let [server] = &export.servers[..] else { panic!("{:?}", export.servers) };
+    assert_eq!(server.name.as_deref(), Some("QUAY1"));
+    for (key, value) in [
+        ("renewal_interval", Time(secs(518_400))),
+        ("extinction_interval", Time(secs(345_600))),
+        ("pull_interval", Time(secs(1800))),
+        ("consistency_check", Time(secs(86_400))),
+        ("migrate_on", Flag(true)),
+        ("version_start", Number(0x3f2)),
+    ] {
+        assert_eq!(server.settings[key].1, value, "{key}");
+    }
+    assert_eq!(server.settings["migrate_on"].0.to_string(), "file:5");
+    let ways: Vec<_> =
+        server.partners.iter().map(|p| (p.pull.is_some(), p.push.is_some())).collect();
+    assert_eq!(ways, [(true, true), (true, false), (false, true)]);
+    let pull = server.partners[0].pull.as_ref().unwrap();
+    assert_eq!((pull["interval"], pull["on_start"]), (Time(secs(900)), Flag(false)));
+    assert_eq!(server.persona_non_grata, [ip(9, 8), ip(9, 9)]);
+    let wanted =
+        ["GLAZE<20> Unique Active static [10.7.3.50]", "SLIP<00> Unique Active [10.7.3.51]"];
+    assert_eq!(records(&export), wanted);
+    assert_eq!((remarked(&export, Guessed), remarked(&export, LeftOut)), (vec![13], vec![15]));
+    let none = of("There are no more endpoints available from the endpoint mapper.\n");
+    assert!(none.remarks[0].why.starts_with("no WINS here"));
+}
+
+#[test]
+fn netsh_shows_by_shape() {
+    let export = sample("netsh-show.txt");
+    let wanted = [
+        "KILN4<20> Unique Active [10.7.3.44] v499",
+        "MÜHLE<00> Unique Released static [10.7.3.45] v18",
+        "\"SET A-D\"<20> Unique Tombstone static [10.7.3.47] v13",
+        "POTTERY<1C> InternetGroup Active [10.7.9.5, 10.7.9.6] v10",
+    ];
+    assert_eq!(records(&export), wanted);
+    assert_eq!(export.records[0].node_type, Some(NodeType::P));
+    assert_eq!(export.database_of, Some(MachineRef::Name("QUAY1".into())));
+    let addresses: Vec<_> = export.servers.iter().flat_map(|server| server.address).collect();
+    assert_eq!(addresses, [ip(9, 1), ip(9, 3), ip(9, 2)]);
+    assert_eq!(export.servers[0].partners[0].partner, MachineRef::Address(ip(9, 2)));
+}
+
+#[test]
+fn console_lists_with_any_separator() {
+    for separator in [",", "\t", ";", "\",\""] {
+        let quote = if separator.len() > 1 { "\"" } else { "" };
+        let row = |row: &str| format!("{quote}{}{quote}\n", row.replace(',', separator));
+        let export = of(&text_of("console.csv").lines().map(row).collect::<String>());
+        let wanted = [
+            "MÜHLE<20> Multihomed Active static [10.7.3.45, 10.7.4.45] v163",
+            "KILN4<00> Unique Released [10.7.3.44] v16",
+            "POTTERY<00> Group Active [10.7.3.44] v17",
+            "POTTERY<1C> InternetGroup Active [10.7.9.5] v18",
+        ];
+        assert_eq!(records(&export)[..4], wanted);
+        assert_eq!(export.records[4].name, NetbiosName::MSBROWSE);
+        assert_eq!((remarked(&export, Guessed), remarked(&export, Warning)), (vec![6], vec![0]));
+    }
+}
+
+#[test]
+fn wins_dat_as_nmbd_reads_it() {
+    let export = sample("wins.dat");
+    let wanted = [
+        "QUAY1<20> Unique Active [10.7.9.1]",
+        "POTTERY<00> Group Active []",
+        "POTTERY<1C> InternetGroup Active [10.7.9.5, 10.7.9.6]",
+        "\"C#\\x22QUIRK\"<20> Unique Active [10.7.3.48]",
+        "MÜHLE<00> Multihomed Active static [10.7.3.45, 10.7.4.45]",
+    ];
+    assert_eq!(records(&export), wanted);
+    assert_eq!(export.records[3].node_type, Some(NodeType::B));
+    assert_eq!(export.database_of, Some(MachineRef::Address(ip(9, 1))));
+    assert_eq!(remarked(&export, Warning), [0, 7, 8]);
+}
+
+#[test]
+fn ldif_of_records_and_partners() {
+    let export = sample("wins.ldif");
+    let wanted = [
+        "MÜHLE<20> Multihomed Active [10.7.3.45, 10.7.4.45] v3",
+        "\"tiny till\"<00> Unique Active static [10.7.3.49]",
+    ];
+    assert_eq!(records(&export), wanted);
+    assert_eq!(export.records[0].expires.unwrap().secs(), 1_800_000_000);
+    assert_eq!(export.records[1].scope.text(), "yonder.wing");
+    let (server, partner) = (&export.servers[0], &export.servers[0].partners[0]);
+    assert_eq!((server.address, &partner.push), (Some(ip(9, 1)), &None));
+    assert_eq!(partner.pull.as_ref().unwrap()["interval"], Time(secs(600)));
+}
+
+#[test]
+fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let gone = "\ndn: name=GONE,type=0x20\nobjectClass: winsRecord\naddress: 10.7.3.9\n";
+    std::fs::write(folder.path().join("in"), text_of("wins.ldif") + gone).unwrap();
+    for (tool, argument) in [("ldbadd", "in"), ("ldbdel", "name=GONE,type=0x20")] {
+        match Command::new(tool).args(["-H", "ldb", argument]).current_dir(&folder).output() {
+            Ok(output) => assert!(output.status.success(), "{output:?}"),
+            Err(_) => return eprintln!("skipped: {tool} of ldb-tools is not installed"),
+        }
+    }
+    let bytes = std::fs::read(folder.path().join("ldb")).unwrap();
+    let export = read("file", &bytes).unwrap();
+    assert_eq!(records(&export), records(&sample("wins.ldif")));
+    assert_eq!((export.servers[0].partners.len(), export.remarks), (1, vec![]));
+    assert_eq!(remarked(&read("file", &bytes[..41_000]).unwrap(), Warning), [0]);
+}
+
+/// A TDB file of one chain with one record, which lies at 176.
+pub fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
+    let mut bytes = b"TDB file\n".to_vec();
+    bytes.resize(172, 0);
+    bytes[36] = 1;
+    let numbers = [176, next, 0, key.len() as u32, value.len() as u32, 0, 0x2601_1999];
+    [&bytes, numbers.map(u32::to_le_bytes).as_flattened(), key, value].concat()
+}
+
+#[test]
+fn wins_tdb_knows_what_is_released_and_a_circle_ends() {
+    let key = [b"KILN4", &[0; 59][..], b"\x20"].concat();
+    let numbers = [1_800_000_000, 0, 1, 0, 0, 0x64, 1].map(u32::to_le_bytes);
+    let value = [&[0x64, 0, 1], numbers.as_flattened(), &[10, 7, 3, 44]].concat();
+    for (next, warnings) in [(0, 0), (176, 1)] {
+        let export = read("file", &tdb(next, &key, &value)).unwrap();
+        assert_eq!(records(&export), ["KILN4<20> Unique Released [10.7.3.44]"]);
+        assert_eq!(export.remarks.len(), warnings);
+    }
+}
+
+#[test]
+fn four_dhcp_servers_say_the_same() {
+    for name in ["netsh-dhcp.txt", "dhcp.xml", "dhcpd.conf", "dnsmasq.conf"] {
+        let export = sample(name);
+        let (server, scopes) = (&export.dhcp[0], &export.dhcp[0].scopes);
+        let subnets: Vec<_> = scopes.iter().map(|scope| scope.subnet.to_string()).collect();
+        assert_eq!(subnets, ["10.7.3.0/24", "10.7.4.0/23"], "{name}");
+        assert_eq!(scopes[0].name.as_deref(), Some("Töpferhütte"), "{name}");
+        assert_eq!(scopes[0].ranges, [(ip(3, 100), ip(3, 200))], "{name}");
+        let wanted = OptionFacts {
+            wins: Some(vec![ip(9, 1), ip(9, 2)]),
+            node_type: Some(NodeType::H),
+            domain: Some("pottery.test".into()),
+            lease: Some(secs(90_000)),
+            ..Default::default()
+        };
+        assert_eq!(scopes[0].options.or(&server.options), wanted, "{name}");
+        assert_eq!(scopes[1].options.netbios, Some(false), "{name}");
+        assert_eq!(scopes[1].options.wins, Some(vec![ip(9, 2)]), "{name}");
+        let reserved = &server.reservations[0];
+        assert_eq!((reserved.address, reserved.name.as_deref()), (ip(3, 110), Some("WHEEL7")));
+        assert_eq!(reserved.options.node_type, Some(NodeType::P), "{name}");
+        let of_class = export.remarks.iter().filter(|remark| remark.why.contains("a class of"));
+        assert_eq!(of_class.count(), 1, "{name}");
+        if !name.ends_with(".conf") {
+            assert_eq!(scopes[0].excluded, [(ip(3, 120), ip(3, 129))], "{name}");
+            assert!(scopes[0].active && !scopes[1].active, "{name}");
+        }
+    }
+}
+
+#[test]
+fn options_as_netsh_shows_them() {
+    let export = sample("netsh-options.txt");
+    let options = &export.dhcp[0].scopes[0].options;
+    assert_eq!((&options.wins, options.netbios), (&Some(vec![ip(9, 1), ip(9, 2)]), Some(false)));
+}
+
+#[test]
+fn lmhosts_of_windows_and_of_samba() {
+    let names = |export: &Export| -> Vec<String> {
+        export.lmhosts.iter().map(|(_, line)| format!("{} {}", line.name, line.exact)).collect()
+    };
+    let export = sample("lmhosts");
+    let wanted = ["ELDER<20> false", "POTTERY<1B> true", "TINY<20> false", "KILN4<20> false"];
+    assert_eq!(names(&export)[..4], wanted);
+    assert!(export.lmhosts[0].1.keywords.domain.is_some() && export.lmhosts[2].1.keywords.preload);
+    assert_eq!(
+        (remarked(&export, Warning), remarked(&export, Guessed)),
+        (vec![3, 5, 6, 8], vec![4])
+    );
+    assert_eq!(names(&of("# no #PRE here\n10.7.3.44 KILN4#03")), ["KILN4<03> true"]);
+    assert_eq!(remarked(&of("10.7.9.5 ''POTTERY        \\0x1b'' #PRE"), NotUnderstood), [1]);
+    let example = read(r"C:\etc\LMHOSTS.SAM", b"10.7.3.4 A").unwrap();
+    assert!(example.lmhosts.is_empty() && example.remarks[0].why.contains("example"));
+}
+
+#[test]
+fn zones_and_their_wins_records() {
+    let export = sample("zone.dns");
+    let zone = &export.zones[0];
+    assert_eq!((&*zone.name, zone.dynamic_update), ("pottery.test", true));
+    assert_eq!(zone.servers, ["elder.pottery.test"]);
+    let hosts: Vec<_> =
+        zone.addresses.iter().map(|(at, name, ip)| (at.line, &**name, *ip)).collect();
+    assert_eq!(hosts, [(9, "elder", ip(9, 5)), (10, "a", ip(3, 60)), (11, "a", ip(4, 60))]);
+    assert_eq!((&*zone.aliases[0].1, &*zone.aliases[0].2), ("ledger", "elder.pottery.test"));
+    assert_eq!(remarked(&export, Warning), [6]);
+    let older = read("db.a.test", b"@ IN WINS LOCAL 2 900 10.7.9.1 10.7.9.2").unwrap();
+    assert_eq!((&*older.zones[0].name, remarked(&older, Guessed)), ("a.test", vec![1]));
+    let bytes = "00000000 00000002 00000384 00000002 0A0709010A070902";
+    let transfer =
+        of(&format!("a.test. 9 IN SOA b.a.test. c 1\na.test. 0 IN TYPE65281 \\# 24 {bytes}"));
+    for export in [&export, &older, &transfer] {
+        let wins = export.zones[0].wins.as_ref().unwrap();
+        assert_eq!((wins.timeout, wins.cache), (Some(secs(2)), Some(secs(900))));
+        assert_eq!(wins.servers, [ip(9, 1), ip(9, 2)]);
+    }
+    let reverse = of("$ORIGIN 7.10.in-addr.arpa.\n@ 0 WINSR L2 C900 (a.test. )\n4.3 PTR b.a.test.");
+    assert_eq!((reverse.zones.len(), remarked(&reverse, Warning)), (0, vec![2]));
+}
+
+#[test]
+fn machines_in_their_own_words() {
+    let [english, german] = &sample("ipconfig.txt").clients[..] else { panic!("two machines") };
+    assert_eq!((english.name.as_deref(), english.by_dhcp), (Some("KILN4"), Some(false)));
+    assert_eq!(english.addresses[0].1.unwrap().to_string(), "10.7.3.0/24");
+    assert_eq!(english.search, ["pottery.test", "yonder.test"]);
+    assert_eq!(english.options.wins, Some(vec![ip(9, 1), ip(9, 2)]));
+    assert_eq!(
+        (&english.options.dns, english.options.netbios),
+        (&Some(vec![ip(9, 5)]), Some(true))
+    );
+    assert_eq!((german.by_dhcp, german.options.netbios), (Some(true), Some(false)));
+    assert_eq!(
+        (german.options.node_type, &german.options.wins),
+        (Some(NodeType::M), &Some(vec![]))
+    );
+
+    let samba = &sample("smb.conf").clients[0];
+    assert_eq!(
+        (samba.name.as_deref(), samba.workgroup.as_deref()),
+        (Some("VAULT"), Some("POTTERY"))
+    );
+    assert_eq!((samba.addresses.len(), samba.options.node_type), (1, Some(NodeType::M)));
+    assert_eq!(samba.options.wins, Some(vec![ip(9, 1), ip(9, 2)]));
+    let server = &of("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
+    assert_eq!(server.settings["renewal_interval"].1, Time(secs(86_400)));
+
+    let [listed] = &sample("browse.dat").clients[..] else { panic!("one machine") };
+    assert_eq!(
+        (listed.server_type, listed.workgroup.as_deref()),
+        (Some(0x4001_1003), Some("POTTERY"))
+    );
+}
+
+#[test]
+fn every_encoding_gives_the_same_facts() {
+    for (name, text) in samples() {
+        let (wanted, text) = (of(&text), text.replace('\n', "\r\n"));
+        let marked = format!("\u{FEFF}{text}");
+        let mut all: Vec<Vec<u8>> = vec![
+            marked.clone().into(),
+            text.chars().map(|letter| CodePage::current().encode(letter).unwrap()).collect(),
+            text.chars().map(|letter| letter as u8).collect(),
+        ];
+        for text in [text, marked] {
+            all.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+            all.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
+        }
+        for (encoding, bytes) in all.iter().enumerate() {
+            let mut export = read("file", bytes).unwrap();
+            export.remarks.retain(|remark| !remark.why.contains("not Unicode"));
+            assert_eq!(export, wanted, "{name} in encoding {encoding}");
+        }
+    }
+}
+
+#[test]
+fn a_strange_line_is_told_wherever_it_stands() {
+    for (name, text) in samples() {
+        let whole = of(&text);
+        assert_eq!(remarked(&whole, NotUnderstood), [0; 0], "{name}");
+        // Between the lines of one entry it spoils that entry, and text between tags is valid XML.
+        let lines: Vec<&str> = text.lines().collect();
+        for at in (0..lines.len()).filter(|&at| !lines[at].starts_with([' ', '<'])) {
+            let text = [&lines[..at], &["what \x1b[2J is this"], &lines[at..], &[""]].concat();
+            let export = of(&text.join("\n"));
+            assert!(remarked(&export, NotUnderstood).contains(&(at as u32 + 1)), "{name}:{at}");
+            assert!(export.remarks.iter().all(|remark| !remark.text.contains('\x1b')));
+            assert_eq!(export.format, whole.format);
+        }
+    }
+}
+
+#[test]
+fn a_cut_file_keeps_its_beginning_and_says_so() {
+    for (name, end) in [
+        ("winsdmp.txt", "10.7.3.4"),
+        ("netsh-dhcp.txt", "10.7.3.20"),
+        ("dhcp.xml", "<Reserv"),
+        ("dhcpd.conf", "default-lease"),
+        ("zone.dns", "10.7.9.1"),
+    ] {
+        let text = text_of(name);
+        let export = of(&text[..text.find(end).unwrap() + end.len()]);
+        assert!(export.remarks.iter().any(|remark| remark.why.contains(" cut")), "{name}");
+        let scopes = export.dhcp.iter().flat_map(|server| &server.scopes).count();
+        assert_eq!(export.records.len() + scopes + export.zones.len(), 1, "{name}");
+    }
+}
+
+#[test]
+fn nesting_has_a_bound() {
+    for (first, more) in [("<DHCPServer>", "<a b='/>'>"), ("option a 1;", "group {")] {
+        let export = of(&(first.to_string() + &more.repeat(40)));
+        assert!(export.remarks.iter().any(|remark| remark.why.contains("nested")), "{first}");
+    }
+}
+
+#[test]
+fn what_cannot_be_read_gets_advice() {
+    for (bytes, why, advice) in [
+        (&b"\0\0\0\0\xEF\xCD\xAB\x89"[..], Unreadable::Database, "winsdmp ADDRESS"),
+        (b"PK\x03\x04", Unreadable::Packed, "unpack"),
+        (&tdb(0, b"a", b"b"), Unreadable::OtherTdb, "ldbsearch"),
+        (b"# nothing\r\n", Unreadable::Empty, "only comments"),
+        (b"Dear all,\nWINS goes on Monday.\n", Unreadable::Unknown, "docs/formats.md"),
+    ] {
+        assert_eq!(read("file", bytes), Err(why));
+        assert!(why.to_string().contains(advice));
+    }
+}

@@ -1,0 +1,32 @@
+//! The readers of exports: any bytes give facts or advice, and nothing that could steer a terminal.
+
+use super::Features;
+use crate::formats::{samples, tdb};
+use winstorm::base::hash_bytes;
+use winstorm::import::formats::read;
+use winstorm::wire::is_a_host;
+
+pub fn export(bytes: &[u8], features: &mut Features) {
+    let export = match read("file", bytes) {
+        Ok(export) => export,
+        Err(why) => return features.variant(0, &why),
+    };
+    features.shape(1, &export.format);
+    for remark in &export.remarks {
+        features.reach(2, hash_bytes([export.format, remark.why].concat().as_bytes()));
+        assert!(!remark.text.contains(char::is_control));
+    }
+    assert!(export.records.iter().flat_map(|record| &record.addresses).all(|&a| is_a_host(a)));
+    for scope in export.dhcp.iter().flat_map(|server| &server.scopes) {
+        for &(first, last) in scope.ranges.iter().chain(&scope.excluded) {
+            assert!(first <= last && scope.subnet.has_host(first) && scope.subnet.has_host(last));
+        }
+    }
+}
+
+pub fn seeds() -> Vec<Vec<u8>> {
+    let entry =
+        b"\x67\x19\x01\x26\x01\0\0\0name=A,type=0x20\0address\0\x01\0\0\0\x08\0\0\x0010.7.3.4\0";
+    let texts = samples().into_iter().map(|(_, text)| text.into_bytes());
+    texts.chain([tdb(0, b"DN=A\0", entry)]).collect()
+}
