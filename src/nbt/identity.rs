@@ -97,6 +97,8 @@ pub struct Identity {
     /// Whether it claims the names of its subnet's local master browser: domain 1D and
     /// `\x01\x02__MSBROWSE__\x02` 01.
     pub local_master: bool,
+    /// The suffixes of its computer name, if they take the place of a member's usual names.
+    pub suffixes: Option<Vec<Suffix>>,
     /// Names of further services, each started as a service of its own.
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
@@ -113,6 +115,7 @@ impl Identity {
             user: None,
             role,
             local_master: false,
+            suffixes: None,
             extra: Vec::new(),
         })
     }
@@ -134,11 +137,15 @@ impl Identity {
         };
         let computer = |suffix| (self.computer.with_suffix(suffix), Unique);
         let domain = |suffix, kind| (self.domain.with_suffix(suffix), kind);
-        start(&[computer(Suffix::WORKSTATION), domain(Suffix::WORKSTATION, Group)], false);
-        start(&[computer(Suffix::MESSENGER)], false);
-        if self.role != Role::Minimal {
-            start(&[computer(Suffix::SERVER)], false);
-            start(&[domain(Suffix::BROWSER_ELECTIONS, Group)], false);
+        if let Some(suffixes) = &self.suffixes {
+            suffixes.iter().for_each(|&suffix| start(&[computer(suffix)], false));
+        } else {
+            start(&[computer(Suffix::WORKSTATION), domain(Suffix::WORKSTATION, Group)], false);
+            start(&[computer(Suffix::MESSENGER)], false);
+            if self.role != Role::Minimal {
+                start(&[computer(Suffix::SERVER)], false);
+                start(&[domain(Suffix::BROWSER_ELECTIONS, Group)], false);
+            }
         }
         match self.role {
             Role::Minimal | Role::Workstation | Role::Server => {}

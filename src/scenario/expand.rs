@@ -1,5 +1,5 @@
 //! Templates: `desk-{1..200}` stands for two hundred names, `{01..20}` keeps the zero, `{north,south}`
-//! lists words; several braces multiply, the last one running fastest.
+//! lists words, `{1..5,8}` does both; several braces multiply, the last one running fastest.
 
 use super::values::Unfit;
 
@@ -50,7 +50,7 @@ pub fn expand(template: &str) -> Result<Vec<Expanded>, Unfit> {
     Ok(names)
 }
 
-/// The name of a template without its braces, for legends: `desk`.
+/// The name of a template without its braces, for legends: `desk`. If that leaves nothing, its first word.
 pub fn label(template: &str) -> String {
     let mut label = String::new();
     let mut depth = 0u32;
@@ -62,7 +62,10 @@ pub fn label(template: &str) -> String {
             _ => {}
         }
     }
-    label.trim_matches(['-', '_', ' ', '.']).to_string()
+    match label.trim_matches(['-', '_', ' ', '.']) {
+        "" => template.split(['{', '}', ',', '.']).nth(1).unwrap_or_default().to_string(),
+        label => label.to_string(),
+    }
 }
 
 /// Whether a name matches a pattern in which `*` stands for any text.
@@ -81,15 +84,23 @@ pub fn matches(pattern: &str, name: &str) -> bool {
 }
 
 fn words(inner: &str) -> Result<Vec<String>, String> {
-    let Some((low, high)) = inner.split_once("..") else {
-        let words: Vec<String> = inner.split(',').map(|w| w.trim().to_string()).collect();
-        let empty = words.iter().any(String::is_empty);
-        return if empty {
-            Err(format!("`{{{inner}}}` names nothing; write {{1..200}}"))
-        } else {
-            Ok(words)
-        };
-    };
+    let mut words = Vec::new();
+    for part in inner.split(',').map(str::trim) {
+        match part.split_once("..") {
+            Some((low, high)) => words.extend(numbers(low, high, inner)?),
+            None if part.is_empty() => {
+                return Err(format!("`{{{inner}}}` names nothing; write {{1..200}}"));
+            }
+            None => words.push(part.to_string()),
+        }
+        if words.len() > NAMES_MAX {
+            return Err(format!("more than {NAMES_MAX} names"));
+        }
+    }
+    Ok(words)
+}
+
+fn numbers(low: &str, high: &str, inner: &str) -> Result<Vec<String>, String> {
     let (low, high) = (low.trim(), high.trim());
     let (Ok(from), Ok(to)) = (low.parse::<u32>(), high.parse::<u32>()) else {
         return Err(format!("`{{{inner}}}` is no range of numbers; write {{1..200}}"));
@@ -118,6 +129,8 @@ mod tests {
         assert_eq!(names("desk-{9..11}"), ["desk-9", "desk-10", "desk-11"]);
         assert_eq!(names("{n,s}-{01..02}x"), ["n-01x", "n-02x", "s-01x", "s-02x"]);
         assert_eq!(expand("{n,s}-{1..2}").unwrap()[3].number, "s");
+        assert_eq!(names("d{1..2,07,x}"), ["d1", "d2", "d07", "dx"]);
+        assert_eq!(label("{anna,bert}"), "anna");
         assert_eq!(label("desk-{1..9}"), "desk");
         for bad in ["a{", "a}", "a{}", "a{1..", "a{2..1}", "a{x..y}", "a{{1..2}}", "a{1..9999999}"]
         {

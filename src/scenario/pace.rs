@@ -68,6 +68,11 @@ impl WorkPace {
         }
     }
 
+    /// How often a host has worked before `now`, if the gaps are fixed.
+    pub fn turn(self, now: SimTime) -> Option<u64> {
+        matches!(self.law, GapLaw::Fixed).then(|| now.since(self.from).nanos() / self.every.nanos())
+    }
+
     /// From one time to the next; never nothing.
     pub fn gap(self, stream: &mut Stream) -> SimDuration {
         SimDuration(1).max(match self.law {

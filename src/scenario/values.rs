@@ -320,6 +320,12 @@ pub fn address(text: &str) -> Parsed<Ipv4Addr> {
     text.trim().parse().or_else(|_| unfit(format!("`{text}` is no IPv4 address")))
 }
 
+/// The ends of `10.1.0.20..10.1.0.29`; a single address is both.
+pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
+    let (first, last) = text.split_once("..").unwrap_or((text, text));
+    address(first).ok().zip(address(last).ok())
+}
+
 /// `10.1.0.0/24`: network address and prefix length.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
     let Some((network, prefix)) = text.trim().split_once('/') else {

@@ -73,7 +73,7 @@ impl FromStr for WrittenName {
 fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     let bad = |part: &str| Err(NameError::BadSuffix(part.to_string()));
     let angle = text.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
-    if let Some((body, Some(suffix))) = angle.map(|(body, hex)| (body, hexadecimal(hex))) {
+    if let Some((body, Some(suffix))) = angle.map(|(body, hex)| (body, Suffix::written(hex))) {
         return Ok((body, Some(suffix)));
     }
     // What stands in quotes is part of the name.
@@ -86,7 +86,7 @@ fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     };
     let (name, rest) = text.split_at(quoted);
     match rest.rsplit_once('#') {
-        Some((body, hex)) => match hexadecimal(hex) {
+        Some((body, hex)) => match Suffix::written(hex) {
             Some(suffix) if quoted == 0 || body.is_empty() => {
                 Ok((&text[..quoted + body.len()], Some(suffix)))
             }
@@ -100,10 +100,12 @@ fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     }
 }
 
-/// Two hexadecimal digits.
-fn hexadecimal(text: &str) -> Option<Suffix> {
-    let digits = text.len() == 2 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
-    digits.then(|| u8::from_str_radix(text, 16).ok().map(Suffix)).flatten()
+impl Suffix {
+    /// The suffix that two hexadecimal digits stand for.
+    pub fn written(text: &str) -> Option<Suffix> {
+        let digits = text.len() == 2 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
+        digits.then(|| u8::from_str_radix(text, 16).ok().map(Suffix)).flatten()
+    }
 }
 
 /// The bytes of a name in the code page, in capitals unless they are meant exactly. `whole` is for messages.
@@ -116,7 +118,7 @@ fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError
         if letter == '\\' {
             let digits = left.strip_prefix("0x").or_else(|| left.strip_prefix('x'));
             let digits =
-                digits.and_then(|digits| Some((hexadecimal(digits.get(..2)?)?, &digits[2..])));
+                digits.and_then(|digits| Some((Suffix::written(digits.get(..2)?)?, &digits[2..])));
             let (Suffix(byte), rest) =
                 digits.ok_or_else(|| NameError::BadEscape(whole.to_string()))?;
             bytes.push(byte);

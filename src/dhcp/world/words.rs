@@ -225,7 +225,11 @@ static SCOPE: Spec = Spec {
             must("subnet", Ref("subnet"), "For whom."),
             must("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
             key("exclude", List(&Text), "Addresses or ranges in it that are not given out."),
-            key("reserve", Named("host", &Address), "Addresses that always go to these hosts."),
+            key(
+                "reserve",
+                Named("host", &Either(&[Address, List(&Text)])),
+                "Addresses that always go to these hosts; for a template as in its `address`.",
+            ),
             key("router", HostOrAddress, "The default router (option 3). Default: the subnet's."),
             key("lease", Interval, "How long a lease lasts. Default: that of the server."),
             key("active", Switch, "Whether it gives out addresses. Default true."),
@@ -305,17 +309,14 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     if let Some(router) = router {
         scope.options.set_addresses(OptionCode::Router, &[router]);
     }
-    if let Some(reserved) = table.get("reserve").and_then(Item::table) {
-        for entry in &reserved.entries {
-            let Some(&host) = build.hosts_by_name.get(&entry.key) else {
-                build.mistake(entry.key_span, format!("unknown host `{}`", entry.key));
-                continue;
-            };
-            let Some(address) = entry.node.text().and_then(|t| t.parse().ok()) else { continue };
+    for entry in &table.inner("reserve").entries {
+        let Some(hosts) = build.select(&entry.key, entry.key_span) else { continue };
+        for (host, address) in hosts.iter().zip(build.address_each(&entry.node, hosts.len(), false))
+        {
             if own.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
                 build.out.refuse(entry.node.span, message, "widen the range");
-                continue;
+                break;
             }
             let hardware = crate::dhcp::HardwareAddress::ethernet(super::adapter_of(host.0));
             scope.reservations.push(Reservation::new(address, hardware));
@@ -340,8 +341,7 @@ fn range(build: &mut Build<'_>, node: &Item) -> Option<AddressRange> {
 }
 
 fn range_of(text: &str) -> Option<AddressRange> {
-    let (first, last) = text.split_once("..").unwrap_or((text, text));
-    Some(AddressRange::new(first.trim().parse().ok()?, last.trim().parse().ok()?))
+    values::address_range(text).map(|(first, last)| AddressRange::new(first, last))
 }
 
 fn options(build: &mut Build<'_>, table: &Table) -> Options {

@@ -104,7 +104,11 @@ static KEYS: &[Brought] = &[
         behind: "computer",
         keys: &[
             key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
-            key("user", Text, "Who logs on at boot; {n} stands for the host's number."),
+            key(
+                "user",
+                Either(&[Text, Named("host", &Text)]),
+                "Who logs on at boot; {n} stands for the host's number. Or hosts of the entry, each with its user.",
+            ),
             key("group_names", List(&Text), "Group names it registers too."),
         ],
     },

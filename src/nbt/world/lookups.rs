@@ -97,6 +97,11 @@ static LOOKUPS: Spec = Spec {
         &[
             must("hosts", Hosts, "Who asks."),
             must("names", Hosts, "Hosts to look up, or NetBIOS names with their suffix (CORP#1C)."),
+            key(
+                "in_turn",
+                Switch,
+                "Whether the names take turns instead of being drawn. Default false.",
+            ),
             key("cache", Switch, "Whether the client's name cache may answer. Default true."),
             BY,
         ],
@@ -160,9 +165,18 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     let use_cache = table.switch("cache").unwrap_or(true);
     let by = program(build, table, hosts.as_ref()?, &targets);
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", word_of(by)));
+    let in_turn = table.is_on("in_turn");
+    if in_turn && table.text("law") != Some("fixed") {
+        build.out.refuse(
+            table.span("in_turn"),
+            "names take turns at a fixed pace only",
+            "add `law = \"fixed\"`",
+        );
+    }
+    let turns = if in_turn { " in turn" } else { "" };
     let (hosts, pace, words) = (hosts?, pace?, build.words());
     let says = format!(
-        "{} look up {}{by_key}, {}{}",
+        "{} look up {}{turns}{by_key}, {}{}",
         words.hosts(&hosts),
         words.targets(&targets),
         pace.in_words(),
@@ -180,7 +194,10 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         }
         // One of the others: whoever asks knows its own name.
         let own = &own[host.index()];
-        let mut chosen = stream.below((targets.len() - own.len()) as u64) as usize;
+        let others = (targets.len() - own.len()) as u64;
+        let turn =
+            in_turn.then(|| (pace.turn(stage.now())? + u64::from(host.0)).checked_rem(others));
+        let mut chosen = turn.flatten().unwrap_or_else(|| stream.below(others)) as usize;
         for &place in own {
             chosen += usize::from(place <= chosen);
         }

@@ -4,7 +4,7 @@ use crate::base::index_type;
 use crate::nbt::{Identity, Lmhosts, NameUse, NamedService, NbtConfig, NbtProfile, Role};
 use crate::scenario::{Changed, HostRef, WorldPlan};
 use crate::wire::name_service::NodeType;
-use crate::wire::{NameError, NetbiosName, ScopeId};
+use crate::wire::{NameError, NetbiosName, ScopeId, Suffix};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -46,6 +46,8 @@ pub struct NbtPlan {
     pub scope: Option<ScopeId>,
     /// Its LMHOSTS file.
     pub lmhosts: Option<Arc<Lmhosts>>,
+    /// The suffixes of its computer name, if not the usual names are wanted.
+    pub suffixes: Option<Vec<Suffix>>,
     /// Services with names of their own.
     pub services: Vec<NamedService>,
     /// Its timers, tries and switches: those of the version, with what the file changes.
@@ -157,6 +159,7 @@ impl WorldPlan {
         let services = nbt.iter().flat_map(|nbt| &nbt.services);
         Ok(Identity {
             user: more.user,
+            suffixes: nbt.and_then(|nbt| nbt.suffixes.clone()),
             local_master: nbt.is_some_and(|nbt| nbt.local_master),
             extra: services
                 .flat_map(|service| service.names(plain.computer))

@@ -39,6 +39,9 @@ impl Build<'_> {
             let fresh = fresh_client(self.plan.group_of(host).profile, table.text("profile"));
             self.plan.set_part_of_group(host, fresh);
         }
+        let user = table.get("user").and_then(|node| {
+            node.table().map_or(Some(node), |each| each.get(self.plan.name_of(host)))
+        });
         let mut name = |node: &Item, suffix| {
             // An empty one has been reported.
             let text =
@@ -46,7 +49,7 @@ impl Build<'_> {
             let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
             written.map_err(|error| self.mistake(node.span, error.to_string())).ok()
         };
-        let user = table.get("user").and_then(|node| name(node, Suffix::MESSENGER));
+        let user = user.and_then(|node| name(node, Suffix::MESSENGER));
         let mut extra = Vec::new();
         for (key, kind) in [("names", NameUse::Unique), ("group_names", NameUse::Group)] {
             let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
@@ -110,6 +113,9 @@ impl Build<'_> {
         set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
         nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
         nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
+        nbt.suffixes = table
+            .get("suffixes")
+            .map(|list| list.items().iter().filter_map(|node| self.suffix(node)).collect());
         nbt.lmhosts = table.get("lmhosts").and_then(|node| self.client_lmhosts(node));
         nbt.plain.scope = table
             .get("scope")
@@ -176,6 +182,19 @@ impl Build<'_> {
         }
     }
 
+    fn suffix(&mut self, node: &Item) -> Option<Suffix> {
+        let text = node.text()?;
+        let suffix = Suffix::written(text);
+        if suffix.is_none() {
+            self.out.refuse(
+                node.span,
+                format!("`{text}` is no suffix"),
+                "write two hexadecimal digits",
+            );
+        }
+        suffix
+    }
+
     /// The NetBIOS scope that a value says.
     pub(crate) fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
         let text =
@@ -236,6 +255,7 @@ fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
         registry_sets_type: false,
         scope: None,
         lmhosts: None,
+        suffixes: None,
         services: Vec::new(),
         plain: PlainNbt {
             profile: profile.clone(),

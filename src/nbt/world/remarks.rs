@@ -34,6 +34,7 @@ impl Build<'_> {
     pub(crate) fn remarks_on_clients(&mut self) {
         self.names_of_nobody();
         self.without_voice();
+        self.users_elsewhere();
         self.idle_lookups();
         for (domain, entry) in (0..).map(DomainRef).zip(self.named("domain")) {
             if self.plan.members_of(domain).next().is_none() && !self.changes("host.") {
@@ -63,6 +64,19 @@ impl Build<'_> {
         let message = format!("browsers learn of {ENTRIES_MAX} domains at most from WINS");
         let hint = "the list is one datagram here, where Windows uses RPC";
         self.out.remark(Mistake::new(self.span_of(host), message).hint(hint));
+    }
+
+    /// Users at hosts that their entry does not have.
+    fn users_elsewhere(&mut self) {
+        for (first, table) in self.first_hosts() {
+            let users = table.inner("user");
+            for entry in &users.entries {
+                let template = |host: &HostRef| &self.plan.group_of(*host).template;
+                if self.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
+                    self.no_effect(users, &entry.key, "it is no host of this entry");
+                }
+            }
+        }
     }
 
     /// Names that a host without NetBIOS is given.

@@ -109,6 +109,11 @@ pub static CLIENT: Spec = Spec {
                 Either(&[Text, List(&Text)]),
                 "Its LMHOSTS file: a path, or a list of lines.",
             ),
+            key(
+                "suffixes",
+                List(&Text),
+                "Its computer name with just these, [\"00\", \"20\"], instead of a member's five usual names.",
+            ),
             key("services", List(&NamedService::KIND), "Services whose names it registers too."),
             key(
                 "local_master",

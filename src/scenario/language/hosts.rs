@@ -59,7 +59,7 @@ pub static HOST: Spec = spec(
             Word(PROFILES),
             "The version it behaves like. Default nt40 (service pack 6).",
         ),
-        key("address", Address, "Its address; of a template, the first. Default: the next free."),
+        key("address", Either(&[Address, List(&Text)]), "Its address; of a template the first, or a list of addresses and ranges. Default: the next free."),
         key("boot", Either(&[TimeRange, Word(&["off"])]), "When it is switched on. Default 00:00."),
         key(
             "also_on",

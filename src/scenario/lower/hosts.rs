@@ -3,10 +3,11 @@
 use super::Build;
 use super::names::in_capitals;
 use crate::base::SimTime;
+use crate::measure::figures::so_many;
 use crate::net::SubnetId;
 use crate::protocols::{protocols, setups};
 use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Table};
+use crate::scenario::document::{Entry, Item, Table, Toml};
 use crate::scenario::expand::{Expanded, label};
 use crate::scenario::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::scenario::types::{GroupRef, HostRef};
@@ -91,11 +92,9 @@ impl Build<'_> {
     pub(super) fn assign_addresses(&mut self) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("address") else { continue };
-            let Some(start) = node.text().and_then(|t| values::address(t).ok()) else { continue };
-            for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
-                let bits = start.to_bits().saturating_add(n as u32);
+            let addresses = self.address_each(node, hosts.len(), table.get("count").is_some());
+            for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
                 let (subnet, owner) = self.owner_of(host);
-                let address = Ipv4Addr::from_bits(bits);
                 if !self.take_address(subnet, address, &owner, node.span) {
                     break;
                 }
@@ -106,6 +105,42 @@ impl Build<'_> {
         self.address_routers();
         self.address_others();
         self.interfaces(false);
+    }
+
+    /// An address for each of so many hosts: counted on from one, or out of a list of addresses and ranges.
+    pub(crate) fn address_each(
+        &mut self,
+        node: &Item,
+        hosts: usize,
+        may_be_more: bool,
+    ) -> Vec<Ipv4Addr> {
+        if !matches!(node.value, Toml::List(_)) {
+            let first = node.text().and_then(|text| values::address(text).ok());
+            return first
+                .into_iter()
+                .flat_map(|first| first..=Ipv4Addr::BROADCAST)
+                .take(hosts)
+                .collect();
+        }
+        let (mut all, mut listed) = (Vec::new(), 0);
+        for item in node.items() {
+            let Some(text) = item.text() else { return Vec::new() };
+            let Some((first, last)) =
+                values::address_range(text).filter(|(first, last)| first <= last)
+            else {
+                let message = format!("`{text}` is neither an address nor a range of them");
+                self.out.refuse(item.span, message, "write 10.1.0.7 or 10.1.0.20..10.1.0.29");
+                return Vec::new();
+            };
+            listed += u64::from(last.to_bits() - first.to_bits()) + 1;
+            all.extend((first..=last).take(hosts - all.len()));
+        }
+        if listed < hosts as u64 || listed > hosts as u64 && !may_be_more {
+            let message =
+                format!("{} for {}", so_many(listed, "address"), so_many(hosts as u64, "host"));
+            self.out.refuse(node.span, message, "list one for each");
+        }
+        all
     }
 
     fn owner_of(&self, host: usize) -> (SubnetId, String) {
