@@ -12,3 +12,5 @@ mod text;
 mod verdict;
 
 pub use clients::WinsAudit;
+pub(crate) use tasks::fits_dns;
+pub(crate) use verdict::is_through_dns;

@@ -199,7 +199,7 @@ fn task_of(question: &JudgedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {
 }
 
 /// RFC 1123 2.1; digits alone are taken for an address (Q190294).
-fn fits_dns(name: &[u8]) -> bool {
+pub(crate) fn fits_dns(name: &[u8]) -> bool {
     name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
         && !name.iter().all(u8::is_ascii_digit)
 }

@@ -79,7 +79,7 @@ fn passed_on<'a>(
 }
 
 /// The server that answered, or one that it forwards to, asked WINS: always with suffix 00 (Q173161).
-fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
+pub(crate) fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
     let forwarders = dns
         .from
         .and_then(|server| seen.hosts.get(&server))

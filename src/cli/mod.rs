@@ -28,6 +28,7 @@ mod exit;
 mod explain;
 mod failed;
 mod files;
+mod import;
 mod measures;
 mod pull;
 mod query;
@@ -94,6 +95,8 @@ enum Command {
     Measures(measures::MeasuresArguments),
     /// Read captures of a network and say who still depends on WINS, and for what.
     Audit(audit::AuditArguments),
+    /// Make a scenario of a living network: from its WINS servers, captures and exports.
+    Import(import::ImportArguments),
     /// Ask a WINS server who holds a name.
     Query(query::QueryArguments),
     /// Register a name with a WINS server, or refresh it.
@@ -142,6 +145,7 @@ pub fn main() -> ExitCode {
         Command::Explain(arguments) => explain::main(&arguments),
         Command::Measures(arguments) => measures::main(&arguments),
         Command::Audit(arguments) => audit::main(&arguments),
+        Command::Import(arguments) => import::main(&arguments),
         Command::Query(arguments) => query::main(&arguments),
         Command::Register(arguments) => register::main(&arguments),
         Command::Release(arguments) => release::main(&arguments),

@@ -39,35 +39,43 @@ pub(super) struct PullArguments {
     /// Keep map and records in a new database instead of printing them; `winstorm serve wins` can use it.
     #[arg(long, value_name = "FILE")]
     store: Option<PathBuf>,
+    #[command(flatten)]
+    partner: PartnerArguments,
+    /// The code page in which names are shown: 850, 437, 852, 866, 1252 and others.
+    #[arg(long, value_name = "PAGE", default_value_t)]
+    code_page: CodePage,
+    /// What to print.
+    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
+    format: ReplyFormat,
+}
+
+/// How a server is read by replication.
+#[derive(Args, Debug)]
+pub(super) struct PartnerArguments {
     /// TCP port of replication.
     #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
     port: u16,
     /// Local address to connect from: the one that the server knows as its partner.
     #[arg(long, value_name = "ADDR", value_parser = parse_from)]
     from: Option<SocketAddrV4>,
-    /// The code page in which names are shown: 850, 437, 852, 866, 1252 and others.
-    #[arg(long, value_name = "PAGE", default_value_t)]
-    code_page: CodePage,
     /// How long connecting, and each message, may take.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     timeout: SimDuration,
     /// Records to take at most.
     #[arg(long, value_name = "N", default_value_t = RECORDS_MAX)]
     limit: u64,
-    /// What to print.
-    #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
-    format: ReplyFormat,
+}
+
+impl PartnerArguments {
+    pub(super) fn pulling(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> Pulling {
+        let (server, from) = (SocketAddrV4::new(server, self.port), local_end(self.from));
+        Pulling { server, from, timeout: self.timeout, owner, records_max: self.limit }
+    }
 }
 
 pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
-    let pulling = Pulling {
-        server: SocketAddrV4::new(arguments.server, arguments.port),
-        from: local_end(arguments.from),
-        timeout: arguments.timeout,
-        owner: arguments.owner,
-        records_max: arguments.limit,
-    };
+    let pulling = arguments.partner.pulling(arguments.server, arguments.owner);
     match &arguments.store {
         Some(path) => keep(pulling, path, arguments.format),
         None => show(pulling, arguments.format),

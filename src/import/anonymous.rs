@@ -53,10 +53,10 @@ macro_rules! telltale {
 }
 
 telltale! {
-    Export { file database_of records servers dhcp lmhosts zones clients remarks; format }
+    Export { file database_of records servers dhcp lmhosts zones clients lookups answers remarks; format }
     Cite { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
-    WinsServerFact { at name address settings partners persona_non_grata; is_samba }
+    WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
     PartnerFact { at partner; pull push }
     DhcpServerFact { at server options scopes reservations; }
     ScopeFact { at subnet name ranges excluded options; active }
@@ -64,7 +64,10 @@ telltale! {
     OptionFacts { wins netbios_scope router dns domain; node_type netbios lease }
     ZoneFact { at name servers addresses aliases wins; dynamic_update }
     WinsLookupFact { at servers; timeout cache }
-    ClientFact { at name addresses workgroup options search; is_samba by_dhcp is_proxy server_type }
+    ClientFact {
+        at name addresses workgroup options search names; is_samba by_dhcp is_proxy server_type profile
+    }
+    LookupFact { client name; every skips_dns is_for_dns }
     LmhostsMapping { name address keywords; exact }
     LmhostsKeywords { domain group; preload multihomed }
 }
@@ -97,6 +100,10 @@ impl Telltale for NetbiosName {
         bytes[..15].hide(masks);
         *self = NetbiosName::from_bytes(bytes);
     }
+}
+
+impl Telltale for bool {
+    fn hide(&mut self, _: &mut Masks) {}
 }
 
 impl Telltale for ScopeId {

@@ -34,6 +34,10 @@ pub struct Export {
     pub zones: Vec<ZoneFact>,
     /// Machines: their own settings, or what a browse list says of them.
     pub clients: Vec<ClientFact>,
+    /// Who was seen to ask for what, without the noise.
+    pub lookups: Vec<LookupFact>,
+    /// What they were told; the owner is the WINS server that answered, if one did.
+    pub answers: Vec<RecordFact>,
     /// What was guessed, left out or not understood, in the order of lines.
     pub remarks: Vec<ExportRemark>,
 }
@@ -94,6 +98,8 @@ pub struct WinsServerFact {
     pub address: Option<Ipv4Addr>,
     /// Whether it is known to be Samba.
     pub is_samba: bool,
+    /// Whether it was seen to be asked, and never to answer.
+    pub is_silent: bool,
     /// Settings by their keys in a scenario's `wins` table: `renewal_interval`.
     pub settings: BTreeMap<&'static str, (Cite, SettingValue)>,
     /// Replication partners, each once.
@@ -250,6 +256,25 @@ pub struct ClientFact {
     pub is_proxy: bool,
     /// The bits that it announces to browsers (MS-BRWS 2.2.1).
     pub server_type: Option<u32>,
+    /// The names that it was seen to have, and whether each is a group's.
+    pub names: Vec<(NetbiosName, bool)>,
+    /// Its version, as a scenario calls it.
+    pub profile: Option<&'static str>,
+}
+
+/// One client's interest in one name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LookupFact {
+    /// Who asks.
+    pub client: Ipv4Addr,
+    /// For what.
+    pub name: NetbiosName,
+    /// The length of the captures, divided by the look-ups.
+    pub every: SimDuration,
+    /// The client asks DNS, but never for this name.
+    pub skips_dns: bool,
+    /// The client is a DNS server that asks WINS for others.
+    pub is_for_dns: bool,
 }
 
 /// What a person should know of a line, or of a file.
@@ -276,6 +301,21 @@ pub enum RemarkKind {
     Warning,
     /// It was understood, and has no bearing on names.
     LeftOut,
+}
+
+impl Export {
+    /// Whether it says nothing of a network.
+    pub fn is_empty(&self) -> bool {
+        let counts = [
+            self.records.len(),
+            self.servers.len(),
+            self.dhcp.len(),
+            self.lmhosts.len(),
+            self.zones.len(),
+            self.clients.len(),
+        ];
+        self.database_of.is_none() && counts.iter().all(|&count| count == 0)
+    }
 }
 
 impl MachineRef {

@@ -234,7 +234,7 @@ fn message_says_it(mistake: &Mistake) -> bool {
 }
 
 /// Whether a scalar is what it should be.
-fn fits(node: &Item, kind: &Kind) -> Result<(), Unfit> {
+pub fn fits(node: &Item, kind: &Kind) -> Result<(), Unfit> {
     let wrong_type = Err(Unfit { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
         (Toml::Switch(_), Kind::Switch) => return Ok(()),

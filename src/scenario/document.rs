@@ -148,6 +148,26 @@ pub fn write_value(node: &Item) -> String {
     }
 }
 
+/// A key as TOML writes it.
+pub fn quoted_key(key: &str) -> String {
+    let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    if is_bare && !key.is_empty() { key.to_string() } else { quoted(key) }
+}
+
+/// Whether a text can stand between apostrophes.
+pub fn is_literal(text: &str) -> bool {
+    !text.contains(|c: char| c == '\'' || c.is_control())
+}
+
+/// A text as TOML writes it.
+pub fn quoted(text: &str) -> String {
+    match text.contains(['\\', '"']) && is_literal(text) {
+        true => format!("'{text}'"),
+        // A string of JSON is one of TOML, but for the one control character that JSON lets stand.
+        false => serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f"),
+    }
+}
+
 /// The value of an override, which begins at `offset` of the n-th.
 pub fn override_value(n: u32, offset: usize, value: &str) -> Item {
     let whole = span_of(n, offset..offset + value.len());

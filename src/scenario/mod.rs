@@ -4,7 +4,7 @@
 //! every template expanded, every mistake found. What comes out is plain data the world is built from;
 //! what does not hold together never comes out at all.
 
-mod check;
+pub(crate) mod check;
 mod condition;
 pub(crate) mod diagnose;
 pub(crate) mod document;

@@ -32,9 +32,6 @@ const ROUNDS_MAX: u32 = 10_000;
 const PIECE_LEN: usize = 64 * 1024;
 /// Our handle of the association, which the peer must send. Any but 0 will do: it is good on this connection.
 const HANDLE: u32 = 0x0077_696E;
-/// What to do when a server closes, or sends a stop, instead of answering.
-const TURNED_AWAY: &str = "most servers answer configured partners only, so enter this machine's address \
-                           among the partners of the server, or use --from";
 
 /// Where to pull from.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -62,7 +59,8 @@ fn reason_in_words(reason: StopReason) -> String {
 fn advice_on_connecting(kind: ErrorKind) -> &'static str {
     match kind {
         ErrorKind::ConnectionRefused => {
-            "nobody listens there: is the WINS server running, and does it replicate? (--port)"
+            "nobody listens there: is the WINS server running, and does it replicate? (--port) \
+             Samba's nmbd does not: `winstorm import` reads its wins.dat"
         }
         ErrorKind::TimedOut | ErrorKind::WouldBlock => "check address and firewall (TCP port 42)",
         _ => "check address and network",
@@ -199,7 +197,9 @@ impl Puller {
             match message.body {
                 ReplicationBody::Stop(reason) => {
                     let why = reason_in_words(reason);
-                    return Err(self.did(format!("ended the association ({why}): {TURNED_AWAY}")));
+                    return Err(
+                        self.did(format!("ended the association ({why}): {}", self.turned_away()))
+                    );
                 }
                 ReplicationBody::Notification(_)
                 | ReplicationBody::UnknownOpcode { .. }
@@ -230,7 +230,7 @@ impl Puller {
             }
             Err((ErrorKind::Interrupted, _)) => return Ok(()),
             Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 => {
-                format!("closed the connection without an answer: {TURNED_AWAY}")
+                format!("closed the connection without an answer: {}", self.turned_away())
             }
             Ok(0) => format!(
                 "closed the connection in the middle of a message, after {pending} bytes of it"
@@ -241,6 +241,24 @@ impl Puller {
             Err((_, error)) => return Err(self.broken(error)),
         };
         Err(self.did(what))
+    }
+
+    /// What to do when a server closes, or sends a stop, instead of answering.
+    fn turned_away(&self) -> String {
+        let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
+        let (own, server) = (*local.unwrap_or(self.pulling.from).ip(), self.pulling.server.ip());
+        format!(
+            "most servers answer configured partners only, so enter this machine's address \
+             among the partners of the server, or use --from
+  Windows: netsh wins server {server} add partner server={own} type=2
+    (in the WINS console: Replication Partners, New Replication Partner)
+  Samba: give these lines to `ldbadd -H /var/lib/samba/private/wins_config.ldb`, then restart samba
+dn: CN={own},CN=PARTNERS
+objectClass: wreplPartner
+address: {own}
+type: 0x2
+  winstorm serve wins: add --partner {own}"
+        )
     }
 
     /// The server did this instead of answering.

@@ -3,6 +3,7 @@
 //! It has the order of a story: what is there, what happens, what must hold.
 
 use super::clause::{Clause, ClauseForm, EXPECT};
+use crate::scenario::document::{is_literal, quoted, quoted_key};
 
 /// Longest line, but for a single value that is longer.
 pub(super) const COLUMNS_MAX: usize = 110;
@@ -106,21 +107,4 @@ fn is_list_of_tables(clause: &Clause) -> bool {
 
 fn fits(line: &str) -> bool {
     line.chars().count() <= COLUMNS_MAX
-}
-
-fn quoted_key(key: &str) -> String {
-    let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    if is_bare && !key.is_empty() { key.to_string() } else { quoted(key) }
-}
-
-fn is_literal(text: &str) -> bool {
-    !text.contains(|c: char| c == '\'' || c.is_control())
-}
-
-fn quoted(text: &str) -> String {
-    match text.contains(['\\', '"']) && is_literal(text) {
-        true => format!("'{text}'"),
-        // A string of JSON is one of TOML, but for the one control character that JSON lets stand.
-        false => serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f"),
-    }
 }

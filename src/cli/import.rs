@@ -1,0 +1,139 @@
+//! `winstorm import`: live servers, captures and exports become one scenario.
+
+use super::asking::unanswered;
+use super::exit::{Exit, fault, print};
+use super::files::{Named, distinct};
+use super::pull::PartnerArguments;
+use super::traffic;
+use crate::import::facts::Export;
+use crate::import::{ImportedScenario, anonymous, formats};
+use crate::report::{path_word, shell_line};
+use crate::serve::partner::pull;
+use crate::wire::CodePage;
+use clap::Args;
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+
+/// Bytes of a file that is no capture: a million records in the longest form.
+const EXPORT_LEN_MAX: u64 = 512 << 20;
+/// Bytes by which a capture is known.
+const START_LEN: u64 = 16;
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Example:  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt --out ours.toml\n\
+                        Where sources contradict each other, servers go first, then files in their order, then \
+                        captures.\n\
+                        Exit codes: 0 written, 2 a mistake in usage or a file that cannot be read, 4 a server \
+                        does not answer or refuses."
+)]
+pub(super) struct ImportArguments {
+    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones: each is known by its content.
+    #[arg(value_name = "FILE", required_unless_present = "server")]
+    files: Vec<PathBuf>,
+    /// A live WINS server, read by replication; nothing changes there. May be given several times.
+    #[arg(long, value_name = "IP", value_delimiter = ',')]
+    server: Vec<Ipv4Addr>,
+    /// The scenario to write. Default: standard output.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Write over that file if it exists.
+    #[arg(long, requires = "out")]
+    force: bool,
+    /// Replace names and addresses, so that the scenario can be shown to others.
+    #[arg(long)]
+    anonymous: bool,
+    /// The code page of the network's names and files: 850, 437, 852, 866, 1252 and others.
+    #[arg(long, value_name = "PAGE", default_value_t)]
+    code_page: CodePage,
+    #[command(flatten)]
+    partner: PartnerArguments,
+}
+
+pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
+    arguments.code_page.make_current();
+    if let Some(out) = &arguments.out {
+        let sources = arguments.files.iter().map(|path| Named::read("the source", path));
+        distinct(&Vec::from_iter(sources.chain([Named::written("--out", out)])))?;
+        if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
+            return Err(mistake!(
+                "{} exists already: give another name, or --force",
+                out.display()
+            ));
+        }
+    }
+    let (mut exports, mut notes) = sources(arguments)?;
+    if arguments.anonymous {
+        anonymous::disguise(&mut exports);
+        for note in &mut notes {
+            eprintln!("warning: {note}");
+            *note = "one about the captures is withheld, for it has true names".into();
+        }
+        notes.dedup();
+    }
+    let scenario = ImportedScenario::of(&exports, &notes);
+    let Some(out) = &arguments.out else {
+        eprint!("{}", scenario.summary);
+        return print(&scenario.toml).map(|()| Exit::Success);
+    };
+    let written = fs::create_dir_all(out.parent().unwrap_or(out))
+        .and_then(|()| fs::write(out, &scenario.toml));
+    written.map_err(|error| fault(&format_args!("cannot write {}: {error}", out.display())))?;
+    let file = shell_line(&[path_word(out)]);
+    print(&format!(
+        "{}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  winstorm sweep {file} --seeds 1..20\n",
+        scenario.summary
+    ))?;
+    Ok(Exit::Success)
+}
+
+/// In the order in which they are believed; and what could not be read of captures.
+fn sources(arguments: &ImportArguments) -> Result<(Vec<Export>, Vec<String>), Exit> {
+    let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
+    // Every file that cannot be read is told, and before any server is troubled.
+    for (path, read) in Vec::from_iter(arguments.files.iter().map(|path| (path, export(path)))) {
+        match read? {
+            Some(export) => files.push(export),
+            None => captures.push(path.clone()),
+        }
+    }
+    for &server in &arguments.server {
+        let mut export = Export::replicated(&format!("server {server}"), server);
+        let mut sink = |owner, records: Vec<_>| {
+            export.add_replicas(Some(owner), &records);
+            Ok(())
+        };
+        pull(arguments.partner.pulling(server, None), &mut sink).map_err(unanswered)?;
+        export.doubt_missing_statics();
+        exports.push(export);
+    }
+    exports.extend(files);
+    let seen = if captures.is_empty() { Default::default() } else { traffic::read(&captures)? };
+    exports.extend(Export::of_traffic(&seen));
+    if exports.iter().all(Export::is_empty) {
+        let remarks = exports
+            .iter()
+            .flat_map(|it| it.remarks.first())
+            .map(|it| format!("{}: {}", it.at, it.why));
+        let why = String::from_iter(remarks.chain(seen.notes).map(|it| format!("\n  {it}")));
+        return Err(mistake!("the sources show no machine, server or subnet{why}"));
+    }
+    Ok((exports, seen.notes))
+}
+
+/// What a file says, unless it is a capture.
+fn export(path: &Path) -> Result<Option<Export>, Exit> {
+    let name = path.display().to_string();
+    let unread = |error: io::Error| mistake!("cannot read {name}: {error}");
+    let (mut file, mut bytes) = (File::open(path).map_err(unread)?, Vec::new());
+    file.by_ref().take(START_LEN).read_to_end(&mut bytes).map_err(unread)?;
+    if traffic::begins(&bytes) {
+        return Ok(None);
+    }
+    if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {
+        return Err(mistake!("{name} is no capture, and too large for an export"));
+    }
+    formats::read(&name, &bytes).map(Some).map_err(|error| mistake!("{name}: {error}"))
+}

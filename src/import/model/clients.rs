@@ -1,0 +1,267 @@
+//! How each machine is set up: by a lease or by hand, with which servers, as which version, under which name.
+
+use super::network::{ImportedHost, ImportedNetwork, is_usable};
+use super::records::can_be_written;
+use super::zones::is_dns_name;
+use crate::import::facts::OptionFacts;
+use crate::wire::name_service::NodeType;
+use crate::wire::{NetbiosName, Suffix};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// WINS servers of one client (Q870623); as many DNS servers are more than any asks.
+const SERVERS_MAX: usize = 12;
+/// Versions with every service and zone that a scenario can give a server; the first is the guess.
+const LATER_SERVERS: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
+const EARLY_SERVERS: [&str; 3] = ["nt40", "w2k", "w2k3"];
+/// What the file calls other things.
+const RESERVED: [&str; 10] = [
+    "core",
+    "hosts",
+    "clients",
+    "wins-servers",
+    "nodes",
+    "both-nodes",
+    "all-nodes",
+    "quorum-owner",
+    "browsers",
+    "all",
+];
+
+impl ImportedNetwork {
+    /// A made-up client for each scope of which no machine is known, and one if there is none at all.
+    pub(super) fn add_stand_ins(&mut self) {
+        let servers = self.infrastructure();
+        let scopes = self.scopes().map(|(.., scope)| scope);
+        let empty = scopes
+            .filter(|it| self.machines_on(it.subnet).all(|(address, _)| servers.contains(address)));
+        let places = empty.filter_map(|scope| {
+            let mut pool = scope.ranges.iter().flat_map(|&(first, last)| first..=last);
+            pool.find(|&it| {
+                scope.subnet.has_host(it) && !self.is_taken(it) && Some(it) != scope.options.router
+            })
+        });
+        for address in Vec::from_iter(places) {
+            let machine = self.machine(address);
+            (machine.purpose, machine.by_dhcp) = (Some("client"), Some(true));
+            machine.guessed.insert("on", "it stands for the unknown clients there");
+        }
+        if self.machines.len() == servers.len() {
+            self.invent("client");
+        }
+    }
+
+    pub(super) fn set_clients_up(&mut self) {
+        let mut subnets = std::mem::take(&mut self.subnets);
+        subnets
+            .values_mut()
+            .flat_map(|it| &mut it.dhcp)
+            .for_each(|(_, scope)| self.tidy(&mut scope.options));
+        self.subnets = subnets;
+        let (servers, dhcp) = (self.infrastructure(), self.dhcp_servers());
+        let zone = self
+            .zones
+            .iter()
+            .rev()
+            .max_by_key(|(_, it)| it.records.len())
+            .map(|(name, _)| name.clone());
+        let mut machines = std::mem::take(&mut self.machines);
+        for (&address, machine) in &mut machines {
+            self.tidy(&mut machine.options);
+            machine.owner =
+                machine.owner.filter(|&it| is_usable(it)).map(|it| self.first_address(it));
+            let lease = self.lease_of(address, machine).filter(|_| !servers.contains(&address));
+            if lease.is_some() && machine.by_dhcp.is_none() {
+                machine.guessed.insert("dhcp", "the address is in a scope's range");
+            }
+            machine.by_dhcp = Some(lease.is_some());
+            let lease = lease.cloned().unwrap_or_default();
+            self.set_netbios_up(address, machine, &lease);
+            self.set_dns_up(machine, &lease, zone.as_ref());
+            self.choose_profile(
+                address,
+                machine,
+                servers.contains(&address),
+                dhcp.contains(&address),
+            );
+        }
+        self.machines = machines;
+    }
+
+    fn tidy(&self, options: &mut OptionFacts) {
+        for list in options.wins.iter_mut().chain(&mut options.dns) {
+            let (all, mut seen) = (
+                list.iter().filter(|it| is_usable(**it)).map(|&it| self.first_address(it)),
+                BTreeSet::new(),
+            );
+            *list = all.filter(|it| seen.insert(*it)).take(SERVERS_MAX).collect();
+        }
+        options
+            .netbios_scope
+            .take_if(|it| it.is_none() || !can_be_written(&(NetbiosName::MSBROWSE, it.clone())));
+    }
+
+    /// What DHCP tells a machine, unless its address or its records say that it does not ask.
+    fn lease_of(&self, address: Ipv4Addr, machine: &ImportedHost) -> Option<&OptionFacts> {
+        let scope = self.scope_at(address).filter(|_| machine.more_addresses.is_empty())?;
+        let is_in_range =
+            scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
+        let is_muted = scope.options.netbios == Some(false) && machine.owner.is_some();
+        (machine.by_dhcp.unwrap_or(is_in_range && machine.controls().is_none()) && !is_muted)
+            .then_some(&scope.options)
+    }
+
+    fn set_netbios_up(&self, address: Ipv4Addr, machine: &mut ImportedHost, lease: &OptionFacts) {
+        let (own, is_server) = (&mut machine.options, self.servers.contains_key(&address));
+        if is_server || machine.owner.is_some() {
+            own.netbios = None;
+            // It has registered, whatever it calls itself.
+            if own.node_type.or(lease.node_type) == Some(NodeType::B) {
+                own.node_type = Some(NodeType::H);
+            }
+        }
+        let is_made_up = machine.guessed.contains_key("address");
+        let is_guessed = own.wins.is_none();
+        let likely = machine
+            .owner
+            .or(is_server.then_some(address))
+            .or_else(|| self.live_servers().next().filter(|_| is_made_up));
+        own.wins = beside(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
+        if is_guessed && own.wins.is_some() && !is_server {
+            let why = if is_made_up {
+                "the first there is"
+            } else {
+                "it has the records; is there a second?"
+            };
+            machine.guessed.insert("nbt.servers", why);
+        }
+        let has_server = own.wins.iter().chain(&lease.wins).any(|it| !it.is_empty());
+        own.node_type.take_if(|it| !has_server || *it == lease.node_type.unwrap_or(NodeType::H));
+        machine.is_proxy &= has_server;
+        let is_as_told = machine.names.is_empty()
+            || machine.scope == lease.netbios_scope.clone().unwrap_or_default();
+        own.netbios_scope = (!is_as_told).then(|| machine.scope.clone());
+    }
+
+    fn set_dns_up(&self, machine: &mut ImportedHost, lease: &OptionFacts, zone: Option<&String>) {
+        let own = &mut machine.options;
+        machine.search.retain(|it| is_dns_name(it));
+        own.dns = beside(own.dns.take(), &lease.dns);
+        own.domain.take_if(|it| Some(&*it) == lease.domain.as_ref());
+        let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
+        if own.domain.is_none() && lease.domain.is_none() && machine.search.is_empty() {
+            own.domain = Some(zone.clone());
+            machine.guessed.insert("dns", "the domain");
+        }
+        if own.dns.is_none() && lease.dns.is_none() {
+            own.dns = Some(vec![server]);
+            machine.guessed.insert("dns", "it may have none");
+        }
+    }
+
+    fn choose_profile(
+        &self,
+        address: Ipv4Addr,
+        machine: &mut ImportedHost,
+        serves: bool,
+        has_dhcp: bool,
+    ) {
+        let has_global_names =
+            !self.global_names.is_empty() && self.dns_servers.first() == Some(&address);
+        let can_serve = |it| {
+            LATER_SERVERS.contains(&it)
+                || !has_global_names && (EARLY_SERVERS.contains(&it) || it == "samba" && !has_dhcp)
+        };
+        let (profile, why) = match machine.profile {
+            Some(known) if !serves || can_serve(known) => return,
+            Some(_) => (LATER_SERVERS[0], "its own system is not simulated with these services"),
+            None if serves || machine.controls().is_some() => (LATER_SERVERS[0], ""),
+            None if machine.has_suffix(Suffix::MESSENGER) => {
+                ("xp", "suffix 03 means Samba, or Windows before Vista")
+            }
+            None => ("w10", ""),
+        };
+        machine.profile = Some(profile);
+        machine.guessed.insert("profile", why);
+    }
+
+    /// Whether the server with the zones can have GlobalNames.
+    pub fn can_have_global_names(&self) -> bool {
+        self.dns_servers
+            .first()
+            .and_then(|it| self.machines[it].profile)
+            .is_some_and(|it| LATER_SERVERS.contains(&it))
+    }
+
+    /// Names for the file. A machine that is called as its computer goes first; one without a computer name
+    /// must not get that of a record.
+    pub(super) fn give_ids(&mut self) {
+        let mut ids =
+            IdSupply { taken: RESERVED.map(String::from).into(), counts: BTreeMap::new() };
+        let mut named = Vec::from_iter(
+            self.machines.values_mut().filter_map(|it| Some((it.computer?.text(), it))),
+        );
+        named.sort_by_cached_key(|(name, _)| plain(name).to_uppercase() != *name);
+        for (name, machine) in named {
+            machine.id = ids.like(&plain(&name));
+        }
+        ids.taken.extend(
+            self.records
+                .keys()
+                .chain(self.holders.keys())
+                .map(|(name, _)| name.text().to_lowercase()),
+        );
+        for machine in self.machines.values_mut().filter(|it| it.computer.is_none()) {
+            machine.id = ids.numbered(machine.purpose.unwrap_or("host"));
+        }
+        for (network, subnet) in &mut self.subnets {
+            let name = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.name.clone());
+            let mut machines = self.machines.range(*network..=subnet.prefix.broadcast());
+            let is_made_up =
+                subnet.at.is_none() && machines.any(|(_, it)| it.guessed.contains_key("address"));
+            let numbered = || {
+                if is_made_up {
+                    "somewhere".into()
+                } else {
+                    format!("net-{}", network.to_string().trim_end_matches(".0"))
+                }
+            };
+            subnet.id = ids.like(&plain(&name.unwrap_or_else(numbered)));
+        }
+    }
+}
+
+/// The servers that are typed in: none if the lease brings them all.
+fn beside(own: Option<Vec<Ipv4Addr>>, lease: &Option<Vec<Ipv4Addr>>) -> Option<Vec<Ipv4Addr>> {
+    own.filter(|own| lease.as_ref().is_none_or(|told| own.iter().any(|it| !told.contains(it))))
+}
+
+/// In letters that mean nothing to TOML, templates and paths.
+fn plain(text: &str) -> String {
+    let words =
+        text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|it| !it.is_empty());
+    let plain = Vec::from_iter(words).join("-").to_lowercase();
+    if plain.is_empty() { "odd".into() } else { plain }
+}
+
+struct IdSupply {
+    taken: BTreeSet<String>,
+    counts: BTreeMap<String, u32>,
+}
+
+impl IdSupply {
+    fn like(&mut self, wanted: &str) -> String {
+        if self.taken.insert(wanted.into()) { wanted.into() } else { self.numbered(wanted) }
+    }
+
+    fn numbered(&mut self, stem: &str) -> String {
+        let count = self.counts.entry(stem.into()).or_default();
+        loop {
+            *count += 1;
+            let id = format!("{stem}-{count}");
+            if self.taken.insert(id.clone()) {
+                return id;
+            }
+        }
+    }
+}

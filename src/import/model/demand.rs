@@ -1,0 +1,108 @@
+//! Who asks for what, how often.
+
+use super::network::{ImportedDemand, ImportedNetwork};
+use crate::base::SimDuration;
+use crate::import::facts::Export;
+use crate::wire::{NetbiosName, Suffix};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// Minutes between two look-ups of a name. More would only meet the cache; fewer would not show in a run.
+const PACES: [u64; 5] = [1, 2, 5, 10, 30];
+const SLOWEST: SimDuration = SimDuration::from_mins(PACES[PACES.len() - 1]);
+/// Names of each sort that a guessed demand asks for.
+const GUESSED_MAX: usize = 4;
+
+impl ImportedNetwork {
+    pub(super) fn add_demands(&mut self, exports: &[Export]) {
+        let lookups = || exports.iter().flat_map(|it| &it.lookups);
+        let direct = BTreeSet::from_iter(lookups().filter(|it| !it.is_for_dns).map(|it| it.name));
+        let mut by_name: BTreeMap<_, BTreeMap<Ipv4Addr, SimDuration>> = BTreeMap::new();
+        // A DNS server stands for its clients, unless they were seen themselves.
+        for lookup in lookups().filter(|it| !it.is_for_dns || !direct.contains(&it.name)) {
+            let client = self.first_address(lookup.client);
+            let is_other = |own: NetbiosName| own.base() != lookup.name.base();
+            if self
+                .machines
+                .get(&client)
+                .is_some_and(|it| it.has_netbios() && it.computer.is_none_or(is_other))
+            {
+                let pace = PACES
+                    .map(SimDuration::from_mins)
+                    .into_iter()
+                    .min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
+                let how = (pace.unwrap_or(SLOWEST), lookup.skips_dns && !lookup.is_for_dns);
+                by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
+            }
+        }
+        let mut alike: BTreeMap<_, (Vec<_>, BTreeSet<_>)> = BTreeMap::new();
+        for ((how, name), clients) in by_name {
+            let (names, gaps) =
+                alike.entry((Vec::from_iter(clients.keys().copied()), how)).or_default();
+            names.push(name);
+            gaps.extend(clients.into_values());
+        }
+        for ((hosts, (every, skips_dns)), (names, gaps)) in alike {
+            let seen = gaps.first().copied().zip(gaps.last().copied());
+            self.demands.push(ImportedDemand { hosts, names, every, skips_dns, seen });
+        }
+        self.demands.sort_by_key(|it| std::cmp::Reverse(it.hosts.len()));
+        if self.demands.is_empty() {
+            self.guess_demand();
+        }
+    }
+
+    /// Domains, what somebody took the trouble to enter, and what looks like a server.
+    fn guess_demand(&mut self) {
+        let plain =
+            || self.machines.iter().filter(|(_, it)| it.has_netbios() && it.scope.is_none());
+        let domains = BTreeSet::from_iter(plain().filter_map(|(_, it)| it.controls()));
+        let statics = self
+            .servers
+            .values()
+            .flat_map(|it| &it.statics)
+            .filter(|it| !it.is_group() && it.scope.is_none());
+        let mut statics = Vec::from_iter(statics.map(|it| it.name));
+        statics.sort_by_key(|it| {
+            (Suffix::OF_COMPUTER.contains(&it.suffix()), it.suffix() != Suffix::SERVER)
+        });
+        let mut bases = BTreeSet::new();
+        statics.retain(|it| bases.insert(it.with_suffix(Suffix::SERVER)));
+        let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
+        let mut alike: BTreeMap<String, usize> = BTreeMap::new();
+        plain().for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
+        let servers = self.infrastructure();
+        let mut sharing = Vec::from_iter(plain().filter(|(_, it)| it.has_suffix(Suffix::SERVER)));
+        sharing.sort_by_cached_key(|(address, it)| {
+            (!it.is_server, it.is_leased(), alike[&stem(&it.id)], servers.contains(address))
+        });
+        let sharing =
+            sharing.iter().filter_map(|(_, it)| Some(it.computer?.with_suffix(Suffix::SERVER)));
+        let sorts = [Vec::from_iter(domains), statics, sharing.collect()];
+        let names =
+            BTreeSet::from_iter(sorts.into_iter().flat_map(|it| it.into_iter().take(GUESSED_MAX)));
+        let wants = |own: Option<NetbiosName>| {
+            names.iter().any(|it| own.is_none_or(|own| own.base() != it.base()))
+        };
+        let hosts = Vec::from_iter(
+            plain()
+                .filter(|(address, it)| !servers.contains(address) && wants(it.computer))
+                .map(|(address, _)| *address),
+        );
+        let what = if hosts.is_empty() {
+            "nobody asks for anything: no source has names to ask for"
+        } else {
+            self.demands.push(ImportedDemand {
+                hosts,
+                names: Vec::from_iter(names),
+                every: SLOWEST,
+                skips_dns: false,
+                seen: None,
+            });
+            "who asks for what: every client for a few domains, static mappings and servers"
+        };
+        self.doubts
+            .guesses
+            .insert(0, format!("{what}. Add a capture with look-ups, taken at a WINS server"));
+    }
+}

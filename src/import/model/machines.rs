@@ -1,0 +1,321 @@
+//! Which machines there are, and which names are whose.
+
+use super::network::{ImportedNetwork, ScopedName, is_usable};
+use super::records::can_be_written;
+use crate::import::facts::{Cite, ClientFact, MachineRef, RecordFact, ReservationFact};
+use crate::traffic::is_host_name;
+use crate::wins::NameKind;
+use crate::wire::browse::ServerType;
+use crate::wire::{NetbiosName, ScopeId, Suffix};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+/// Names of one host. They are registered one after the other, and all must be there within minutes.
+const HOST_NAMES_MAX: usize = 64;
+/// Further adapters of one host.
+const ADAPTERS_MAX: usize = 8;
+const SERVES: ServerType = ServerType::NT_SERVER
+    .with(ServerType::SQL_SERVER)
+    .with(ServerType::PRINT_QUEUE)
+    .with(ServerType::PDC)
+    .with(ServerType::BDC);
+
+impl ImportedNetwork {
+    /// The machines behind the records.
+    pub(super) fn add_registrants(&mut self) {
+        let mut records =
+            Vec::from_iter(self.records.values().filter(|it| it.is_active()).cloned());
+        // First those that say which addresses are one machine's.
+        records.sort_by_key(|it| (it.is_group(), it.addresses.len() < 2, !is_host_name(&it.name)));
+        records.iter().for_each(|record| self.add_holders(record));
+    }
+
+    /// The machines behind a record, or behind an answer in a capture.
+    fn add_holders(&mut self, record: &RecordFact) {
+        let mut addresses =
+            Vec::from_iter(record.addresses.iter().copied().filter(|&it| is_usable(it)));
+        // A server goes by the address that its partners know.
+        addresses.sort_by_key(|&it| Some(it) != record.owner);
+        match record.kind {
+            NameKind::Group => return,
+            // The search for a domain succeeds only if somebody is there.
+            _ if record.is_static && (record.is_group() || record.name.suffix().is_of_domain()) => {
+            }
+            _ if record.is_static => return,
+            NameKind::InternetGroup => {}
+            _ => addresses = Vec::from_iter(self.join_adapters(&addresses)),
+        }
+        for address in addresses {
+            if self.claim_name(address, record.key(), record.is_group(), &record.at)
+                && !record.is_static
+            {
+                let machine = self.machine(address);
+                // An owner that is not known is found later.
+                machine.owner = machine.owner.or(record.owner);
+                let node_type = record.node_type.filter(|_| !record.is_group());
+                machine.options.node_type = machine.options.node_type.or(node_type);
+            }
+        }
+    }
+
+    /// WINS does not list the members of a normal group: unless one is known, somebody must keep it alive.
+    pub(super) fn add_group_members(&mut self) {
+        let clients =
+            self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
+        let held = BTreeSet::from_iter(
+            clients.flat_map(|(_, it)| it.names.keys().map(|name| (*name, it.scope.clone()))),
+        );
+        let is_open = |it: &&RecordFact| {
+            it.kind == NameKind::Group
+                && it.is_active()
+                && !it.is_static
+                && !held.contains(&it.key())
+        };
+        for record in Vec::from_iter(self.records.values().filter(is_open).cloned()) {
+            let last =
+                record.addresses.iter().chain(&record.owner).map(|&it| self.first_address(it));
+            let fits = |it: &Ipv4Addr| {
+                self.machines.get(it).is_some_and(|it| it.scope == record.scope)
+                    && self.server_of(*it).is_some()
+            };
+            if let Some(member) = last.into_iter().find(fits) {
+                self.claim_name(member, record.key(), true, &record.at);
+                if !record.addresses.contains(&member) {
+                    self.machine(member).guessed.insert("group_names", "WINS lists no members");
+                }
+            }
+        }
+    }
+
+    /// Makes one machine of these addresses, as far as they are nobody's yet.
+    fn join_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
+        let known = addresses.iter().find(|&&it| self.is_taken(it));
+        let first = self.first_address(*known.or(addresses.first())?);
+        for &other in addresses {
+            let has_room = self.machine(first).more_addresses.len() < ADAPTERS_MAX;
+            if has_room && !self.is_taken(other) {
+                self.adapters.insert(other, first);
+                self.machine(first).more_addresses.push(other);
+            }
+        }
+        Some(first)
+    }
+
+    /// Gives a machine a name, if it can have it.
+    fn claim_name(
+        &mut self,
+        address: Ipv4Addr,
+        key: ScopedName,
+        is_group: bool,
+        at: &Cite,
+    ) -> bool {
+        let (address, name) = (self.first_address(address), key.0);
+        let record = self.records.get(&key).filter(|it| it.is_active());
+        if record.is_some_and(|it| it.is_group() != is_group)
+            || !can_be_written(&key)
+            || name.suffix() == Suffix::LOCAL_MASTER
+        {
+            return false;
+        }
+        let elsewhere = record.filter(|it| {
+            !is_group && it.addresses.iter().all(|&it| self.first_address(it) != address)
+        });
+        let holder = elsewhere.and_then(|it| Some((*it.addresses.first()?, it.at.clone())));
+        if let Some((holder, by)) =
+            holder.or(self.holders.get(&key).cloned()).filter(|(it, _)| *it != address)
+        {
+            self.doubts.contradict(name.text(), (&holder, &by), (&address, at));
+            return false;
+        }
+        let machine = self.machine(address);
+        if machine.names.is_empty() {
+            machine.scope = key.1.clone();
+        }
+        if machine.scope != key.1 || machine.names.len() >= HOST_NAMES_MAX {
+            return false;
+        }
+        machine.names.insert(name, is_group);
+        if !is_group {
+            self.holders.entry(key).or_insert((address, at.clone()));
+        }
+        true
+    }
+
+    /// Of a machine's names that one is the computer's which has the most suffixes.
+    pub(super) fn name_computers(&mut self) {
+        for (&address, machine) in self.machines.iter_mut().filter(|(_, it)| it.computer.is_none())
+        {
+            let own =
+                || machine.names.iter().filter(|(_, is_group)| !**is_group).map(|(name, _)| *name);
+            let all = own().filter(is_host_name).map(|it| it.with_suffix(Suffix::WORKSTATION));
+            let free = all.filter(|it| !self.computers.contains_key(it));
+            machine.computer =
+                free.rev().max_by_key(|it| own().filter(|own| own.base() == it.base()).count());
+            self.computers.extend(machine.computer.map(|name| (name, address)));
+        }
+    }
+
+    /// A machine may have several names. If they come from different sources or servers, they are two machines.
+    pub(super) fn find_shared_addresses(&mut self) {
+        for (address, machine) in &self.machines {
+            let Some(computer) = machine.computer else { continue };
+            let origin = |name: NetbiosName| {
+                let keys = [Suffix::WORKSTATION, Suffix::SERVER]
+                    .map(|it| (name.with_suffix(it), machine.scope.clone()));
+                keys.iter().find_map(|key| {
+                    Some((&self.holders.get(key)?.1, self.records.get(key).and_then(|it| it.owner)))
+                })
+            };
+            let Some((at, owner)) = origin(computer) else { continue };
+            for name in machine.names.keys().filter(|it| is_host_name(it)) {
+                if let Some((by, _)) =
+                    origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
+                {
+                    self.doubts.contradictions.insert(format!(
+                        "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
+                         have the same addresses, import each site alone", computer.text(), name.text()));
+                }
+            }
+        }
+    }
+
+    /// The machine that a source means.
+    pub(super) fn locate(
+        &mut self,
+        machine: Option<&MachineRef>,
+        purpose: &'static str,
+    ) -> Ipv4Addr {
+        let address = match machine {
+            Some(MachineRef::Address(address)) if is_usable(*address) => {
+                self.first_address(*address)
+            }
+            Some(MachineRef::Name(name)) => {
+                let address = self.address_of(name).unwrap_or_else(|| self.invent(purpose));
+                self.call(address, name);
+                address
+            }
+            _ => self.invent(purpose),
+        };
+        self.machine(address).purpose.get_or_insert(purpose);
+        address
+    }
+
+    pub(super) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
+        let computer = computer_name(name)?;
+        let records = Suffix::OF_COMPUTER
+            .iter()
+            .filter_map(|&it| self.records.get(&(computer.with_suffix(it), ScopeId::none())));
+        let in_wins =
+            records.filter(|it| it.is_active() && !it.is_group()).flat_map(|it| &it.addresses);
+        let zones = self.zones.values().filter_map(|zone| zone.records.get(&name.to_lowercase()));
+        let in_dns = zones.flat_map(|(_, data)| data).filter_map(|it| it.parse().ok());
+        let mut all =
+            self.computers.get(&computer).into_iter().chain(in_wins).copied().chain(in_dns);
+        all.find(|&it| is_usable(it)).map(|it| self.first_address(it))
+    }
+
+    /// Names a machine, unless it has a name or the name is another's.
+    pub(super) fn call(&mut self, address: Ipv4Addr, name: &str) {
+        let address = self.first_address(address);
+        let is_free = |name: &NetbiosName| {
+            let key = (name.with_suffix(Suffix::SERVER), ScopeId::none());
+            !self.computers.contains_key(name)
+                && self
+                    .records
+                    .get(&key)
+                    .is_none_or(|it| !it.is_active() || it.addresses.contains(&address))
+        };
+        if let Some(name) = computer_name(name).filter(is_free)
+            && self.machine(address).computer.is_none()
+        {
+            self.machine(address).computer = Some(name);
+            self.computers.insert(name, address);
+        }
+    }
+
+    pub(super) fn add_client(&mut self, client: &ClientFact) {
+        let addresses =
+            Vec::from_iter(client.addresses.iter().map(|it| it.0).filter(|&it| is_usable(it)));
+        let named = client.name.clone().map(MachineRef::Name);
+        let address =
+            self.join_adapters(&addresses).unwrap_or_else(|| self.locate(named.as_ref(), "host"));
+        let scope = client.options.netbios_scope.clone().unwrap_or_default();
+        let computer = client.name.as_deref().and_then(computer_name);
+        let mut names = client.names.clone();
+        // With a database it is known who has names.
+        if !self.has_database
+            && self.machine(address).names.is_empty()
+            && names.is_empty()
+            && client.options.netbios != Some(false)
+        {
+            names.extend(
+                computer
+                    .into_iter()
+                    .flat_map(|it| [it, it.with_suffix(Suffix::SERVER)])
+                    .map(|it| (it, false)),
+            );
+        }
+        let roles = ServerType(client.server_type.unwrap_or(0));
+        if let Some(domain) = client.workgroup.as_deref().and_then(computer_name) {
+            names.push((domain, true));
+            let controls = roles.intersects(ServerType::PDC.with(ServerType::BDC));
+            names
+                .extend(controls.then_some((domain.with_suffix(Suffix::DOMAIN_CONTROLLERS), true)));
+            names.extend(
+                roles
+                    .contains(ServerType::PDC)
+                    .then_some((domain.with_suffix(Suffix::DOMAIN_MASTER), false)),
+            );
+        }
+        for (name, is_group) in names {
+            self.claim_name(address, (name, scope.clone()), is_group, &client.at);
+        }
+        client.name.iter().for_each(|name| self.call(address, name));
+        let machine = self.machine(address);
+        machine.options = machine.options.or(&client.options);
+        machine.by_dhcp = machine.by_dhcp.or(client.by_dhcp);
+        machine.profile = machine.profile.or(client.profile).or(client.is_samba.then_some("samba"));
+        machine.is_proxy |= client.is_proxy;
+        machine.is_server |= roles.intersects(SERVES);
+        if machine.search.is_empty() {
+            machine.search.clone_from(&client.search);
+        }
+    }
+
+    /// An answer in a capture shows a machine, unless a database has told of it.
+    pub(super) fn add_answer(&mut self, answer: &RecordFact) {
+        match self.records.get(&answer.key()).filter(|it| it.is_active()) {
+            None => self.add_holders(answer),
+            Some(known)
+                if known.is_group()
+                    || answer.addresses.iter().any(|it| known.addresses.contains(it)) => {}
+            Some(known) => self.doubts.contradict(
+                answer.name.text(),
+                (&known.answer(), &known.at),
+                (&answer.answer(), &answer.at),
+            ),
+        }
+    }
+
+    pub(super) fn add_reservation(&mut self, fact: &ReservationFact) {
+        let ReservationFact { at, address, name, options } = fact.clone();
+        if is_usable(address) {
+            let addresses = vec![(address, None)];
+            self.add_client(&ClientFact {
+                at,
+                name,
+                addresses,
+                options,
+                by_dhcp: Some(true),
+                ..ClientFact::default()
+            });
+        }
+    }
+}
+
+/// A host name as NetBIOS has it: cut at 15 letters.
+fn computer_name(text: &str) -> Option<NetbiosName> {
+    let read = |text: &str| NetbiosName::new(text, Suffix::WORKSTATION).ok();
+    let name = read(text).or_else(|| read(&String::from_iter(text.chars().take(15))));
+    name.filter(|&name| can_be_written(&(name, ScopeId::none())))
+}

@@ -1,0 +1,55 @@
+//! From the facts of any number of sources to one network.
+
+mod clients;
+mod demand;
+mod machines;
+mod network;
+mod partners;
+mod records;
+mod servers;
+mod subnets;
+mod zones;
+
+pub(super) use network::*;
+pub(super) use subnets::{runs, without};
+
+use super::facts::Export;
+
+impl ImportedNetwork {
+    /// Where sources contradict each other, the earlier one is believed.
+    pub fn of(exports: &[Export]) -> ImportedNetwork {
+        let mut network = ImportedNetwork::default();
+        network.has_database = exports.iter().flat_map(|it| &it.records).any(|it| !it.is_static);
+        exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
+        exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));
+        for export in exports.iter().filter(|it| !it.lmhosts.is_empty()) {
+            network.add_lmhosts(export);
+        }
+        network.add_machines(exports);
+        network.add_known_subnets(exports);
+        network.add_servers(exports);
+        network.add_dns_servers(exports);
+        network.add_stand_ins();
+        network.add_other_subnets();
+        network.set_clients_up();
+        network.add_group_members();
+        network.account_for_records();
+        network.give_ids();
+        network.add_demands(exports);
+        network
+    }
+
+    fn add_machines(&mut self, exports: &[Export]) {
+        self.add_registrants();
+        self.name_computers();
+        let clients = || exports.iter().flat_map(|it| &it.clients);
+        clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
+        exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
+        self.name_computers();
+        let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);
+        reservations.for_each(|it| self.add_reservation(it));
+        // These are found by their names.
+        clients().filter(|it| it.addresses.is_empty()).for_each(|it| self.add_client(it));
+        self.find_shared_addresses();
+    }
+}

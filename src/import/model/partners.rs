@@ -1,0 +1,135 @@
+//! Who replicates with whom: as configured, and as it must be for records to be where they are.
+
+use super::network::ImportedNetwork;
+use crate::base::SimDuration;
+use crate::import::facts::{PartnerFact, SettingValue};
+use crate::wins::{PULL_INTERVAL, UPDATE_COUNT};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
+
+/// What `after_changes` takes.
+const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;
+const DAY: SimDuration = SimDuration::from_days(1);
+/// Hosts have started and registered after this long.
+const START: SimDuration = SimDuration::from_mins(10);
+
+impl ImportedNetwork {
+    pub(super) fn add_partner(&mut self, own: Ipv4Addr, fact: &PartnerFact) {
+        let other = self.locate(Some(&fact.partner), "wins");
+        if other == own {
+            return;
+        }
+        self.server(other);
+        let mut fact = fact.clone();
+        if let Some(SettingValue::Number(count)) =
+            fact.push.as_mut().and_then(|it| it.get_mut("after_changes"))
+            && !UPDATE_COUNTS.contains(count)
+        {
+            let nearest = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
+            self.doubts.guesses.push(format!(
+                "{}: notifies after {nearest} changes, the limit, instead of {count}",
+                fact.at
+            ));
+            *count = nearest;
+        }
+        let server = self.servers.entry(own).or_default();
+        // A capture shows some partners, a configuration all.
+        let listed = server.partners_at.clone();
+        server.partners_at = listed.clone().or((fact.at.line > 0).then(|| fact.at.clone()));
+        for (all, settings) in
+            [(&mut server.pull_from, fact.pull), (&mut server.push_to, fact.push)]
+        {
+            let Some(settings) = settings else { continue };
+            let known = all.entry(other).or_default();
+            for (key, value) in settings {
+                let taken = *known.entry(key).or_insert(value);
+                if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
+                    self.doubts.contradict(
+                        format_args!("{key} of {own} for {other}"),
+                        (&taken, by),
+                        (&value, &fact.at),
+                    );
+                }
+            }
+        }
+    }
+
+    pub(super) fn complete_partners(&mut self) {
+        let all = Vec::from_iter(self.live_servers());
+        for &own in &all {
+            let server = &self.servers[&own];
+            let pulls = server.pull_from.keys().map(|&other| (other, false));
+            for (other, pulls) in
+                Vec::from_iter(pulls.chain(server.push_to.keys().map(|&other| (other, true))))
+            {
+                let theirs = self.server(other);
+                let list = if pulls { &mut theirs.pull_from } else { &mut theirs.push_to };
+                if theirs.partners_at.is_none() && !list.contains_key(&own) {
+                    list.entry(own).or_default();
+                    self.machine(other).guessed.insert("partners", "as the other side has it");
+                }
+            }
+        }
+        for &own in &all {
+            let reached = self.sources_of(own);
+            for owner in self.servers[&own].owners.clone().into_iter().flatten() {
+                if !reached.contains_key(&owner) && self.servers.contains_key(&owner) {
+                    self.guess_pull(own, owner, "one has records of the other");
+                }
+            }
+        }
+        let Some(&hub) = all.iter().find(|it| self.servers[it].owners.is_some()).or(all.first())
+        else {
+            return;
+        };
+        for &own in all.iter().filter(|&&it| it != hub) {
+            let server = &self.servers[&own];
+            if server.owners.is_none()
+                && server.partners_at.is_none()
+                && server.pull_from.is_empty()
+            {
+                self.guess_pull(own, hub, "servers of one network usually replicate");
+            }
+        }
+    }
+
+    /// The other way round too, unless the other's database speaks against it.
+    fn guess_pull(&mut self, own: Ipv4Addr, from: Ipv4Addr, why: &'static str) {
+        let has = |at, owner| self.servers[&at].owners.as_ref().map(|all| all.contains(&owner));
+        let is_one_way = has(from, own) == Some(false) && has(own, own) == Some(true);
+        for (puller, source) in
+            [(own, from), (from, own)].into_iter().take(if is_one_way { 1 } else { 2 })
+        {
+            self.server(puller).pull_from.entry(source).or_default();
+            self.server(source).push_to.entry(puller).or_default();
+        }
+        [own, from].into_iter().for_each(|it| _ = self.machine(it).guessed.insert("partners", why));
+    }
+
+    /// The servers whose records come to this one, and how long that can take.
+    fn sources_of(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
+        let (mut found, mut open) = (BTreeMap::new(), BTreeSet::from([(SimDuration::ZERO, own)]));
+        while let Some((time, server)) = open.pop_first() {
+            if found.contains_key(&server) {
+                continue;
+            }
+            found.insert(server, time);
+            for (&source, how) in &self.servers[&server].pull_from {
+                let wait = match how.get("interval") {
+                    _ if how.contains_key("at") => DAY,
+                    Some(SettingValue::Time(interval)) => DAY.min(*interval),
+                    _ => PULL_INTERVAL,
+                };
+                open.insert((time + wait, source));
+            }
+        }
+        found
+    }
+
+    /// The whole hours after which every server has what it will get.
+    pub fn settles_in(&self) -> SimDuration {
+        let longest = self.servers.keys().flat_map(|&own| self.sources_of(own).into_values()).max();
+        SimDuration::from_hours((longest.unwrap_or_default() + START).secs().div_ceil(3600))
+    }
+}

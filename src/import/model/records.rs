@@ -1,0 +1,185 @@
+//! Databases become one; and in the end each of its records is registered, entered by hand, or marked.
+
+use super::network::{ImportedNetwork, ScopedName, joined};
+use crate::import::facts::{Export, RecordFact};
+use crate::wins::{MEMBERS_MAX, NameKind, RecordState};
+use crate::wire::lmhosts::LmhostsMapping;
+use crate::wire::{NetbiosName, ScopeId, Suffix};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+impl RecordFact {
+    pub(super) fn key(&self) -> ScopedName {
+        (self.name, self.scope.clone())
+    }
+
+    pub(in crate::import) fn is_active(&self) -> bool {
+        self.state == RecordState::Active
+    }
+
+    pub(in crate::import) fn is_group(&self) -> bool {
+        matches!(self.kind, NameKind::Group | NameKind::InternetGroup)
+    }
+
+    /// What a query would be told.
+    pub(super) fn answer(&self) -> String {
+        match (self.state, self.kind) {
+            (RecordState::Active, NameKind::Group) => "a group".into(),
+            (RecordState::Active, _) => joined(BTreeSet::from_iter(&self.addresses)),
+            _ => "given up".into(),
+        }
+    }
+}
+
+impl ImportedNetwork {
+    /// Of one owner the higher version counts, else an active record, else the earlier source.
+    pub(super) fn merge_record(&mut self, mut record: RecordFact) {
+        let Some(known) = self.records.get_mut(&record.key()) else {
+            self.records.insert(record.key(), record);
+            return;
+        };
+        let is_better = match record.version.zip(known.version) {
+            Some((new, old)) if record.owner == known.owner && new != old => new > old,
+            _ => record.is_active() && !known.is_active(),
+        };
+        if is_better {
+            std::mem::swap(known, &mut record);
+        }
+        let (taken, other) = (known.answer(), record.answer());
+        if taken != other {
+            self.doubts.contradict(record.name, (&taken, &known.at), (&other, &record.at));
+        }
+    }
+
+    /// Whose an LMHOSTS file is, it does not say. Beside a database it is a client's; else it stands for one.
+    pub(super) fn add_lmhosts(&mut self, export: &Export) {
+        let mut own: BTreeMap<_, RecordFact> = BTreeMap::new();
+        for (at, line) in &export.lmhosts {
+            for (name, kind) in names_of(line) {
+                let new = RecordFact { kind, is_static: true, ..RecordFact::new(at.clone(), name) };
+                let record = own.entry(name).or_insert(new);
+                match record.addresses.first() {
+                    _ if record.addresses.contains(&line.address) => {}
+                    Some(first) if record.kind == NameKind::Unique => self.doubts.contradict(
+                        name.text(),
+                        (first, &record.at),
+                        (&line.address, at),
+                    ),
+                    _ => record.addresses.push(line.address),
+                }
+            }
+        }
+        for record in own.into_values() {
+            match self.records.get(&record.key()).filter(|known| known.is_active()) {
+                _ if !self.has_database => self.merge_record(record),
+                Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
+                    self.doubts.contradict(
+                        record.name.text(),
+                        (&known.answer(), &known.at),
+                        (&record.answer(), &record.at),
+                    )
+                }
+                _ => {}
+            }
+        }
+        let what = if self.has_database {
+            let user = self.invent("lmhosts");
+            self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| line.clone()));
+            "a made-up client has it"
+        } else {
+            "its lines are static mappings in WINS"
+        };
+        self.doubts.guesses.push(format!("{} does not say whose it is: {what}", export.file));
+    }
+
+    /// Holds what the machines will register against the records.
+    pub(super) fn account_for_records(&mut self) {
+        let mut registered = self.registered();
+        let records = std::mem::take(&mut self.records);
+        for (key, record) in &records {
+            let owner = record.owner.map(|it| self.first_address(it));
+            let why = match registered.remove(key) {
+                Some(_) if !record.is_active() => {
+                    "released or tombstones, but their machines were seen: active here"
+                }
+                None if !record.is_active() => "released or tombstones: left out",
+                _ if record.name.suffix() == Suffix::LOCAL_MASTER => {
+                    "names of master browsers: left out"
+                }
+                Some((servers, addresses)) if !record.is_static => {
+                    if record.kind != NameKind::Group
+                        && addresses != record.addresses.iter().copied().collect()
+                    {
+                        "with other addresses: a host has one in a subnet, and registers all that it has"
+                    } else if !record.is_group() && owner.is_some_and(|it| !servers.contains(&it)) {
+                        "with another owner: their machines turn to another server first"
+                    } else {
+                        continue;
+                    }
+                }
+                _ if !self.enter(record, owner) => "no scenario can hold them: left out",
+                _ if record.is_static => continue,
+                _ => "no host can register them: static here",
+            };
+            self.doubts.differs(key, why);
+        }
+        for key in registered.keys().filter(|_| self.has_database) {
+            self.doubts
+                .differs(key, "in no database, but other sources show them: registered here");
+        }
+        self.records = records;
+    }
+
+    /// At which servers each name will be registered, and for which addresses.
+    fn registered(&self) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {
+        let mut all: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
+        for (&address, machine) in &self.machines {
+            let Some(server) = self.server_of(address) else { continue };
+            for name in machine.names.keys() {
+                let (servers, addresses) = all.entry((*name, machine.scope.clone())).or_default();
+                servers.insert(server);
+                addresses.extend(machine.more_addresses.iter().copied().chain([address]));
+            }
+        }
+        all
+    }
+
+    /// Makes a static mapping of a record, if it can be one.
+    fn enter(&mut self, record: &RecordFact, owner: Option<Ipv4Addr>) -> bool {
+        let allowed = match record.kind {
+            NameKind::Group => 0..=MEMBERS_MAX,
+            NameKind::Unique => 1..=1,
+            _ => 1..=MEMBERS_MAX,
+        };
+        let server =
+            owner.filter(|it| self.servers.contains_key(it)).or(self.live_servers().next());
+        let fits = allowed.contains(&record.addresses.len()) && can_be_written(&record.key());
+        let server = server.filter(|_| fits).and_then(|it| self.servers.get_mut(&it));
+        server.map(|it| it.statics.push(record.clone())).is_some()
+    }
+}
+
+/// Whether a scenario can say a name and its scope so that they are read as they were.
+pub(super) fn can_be_written((name, scope): &ScopedName) -> bool {
+    let is_label = |label: &[u8]| {
+        (1..=ScopeId::LABEL_MAX).contains(&label.len())
+            && label.iter().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(it))
+    };
+    let (text, mut labels) = (name.text(), scope.as_bytes().split(|&byte| byte == b'.'));
+    (scope.is_none() || labels.all(is_label))
+        && !text.contains("{n}")
+        && text != "*"
+        && !text.trim().is_empty()
+}
+
+fn names_of(line: &LmhostsMapping) -> Vec<(NetbiosName, NameKind)> {
+    let kind = match line.name.suffix() {
+        Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,
+        _ if line.keywords.multihomed => NameKind::Multihomed,
+        _ => NameKind::Unique,
+    };
+    let suffixes = if line.exact { &[line.name.suffix()][..] } else { &Suffix::OF_COMPUTER };
+    let groups = line.keywords.domain.into_iter().chain(line.keywords.group);
+    let own = suffixes.iter().map(|&suffix| (line.name.with_suffix(suffix), kind));
+    own.chain(groups.map(|name| (name, NameKind::InternetGroup))).collect()
+}

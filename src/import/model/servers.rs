@@ -1,0 +1,213 @@
+//! The WINS servers: whoever is configured as one, owns records, or is named to clients.
+
+use super::network::{ImportedNetwork, ImportedServer, is_usable};
+use crate::import::facts::{Export, MachineRef, SettingValue, WinsServerFact};
+use crate::scenario::check::fits;
+use crate::scenario::document::override_value;
+use crate::wins::world::words::PARAMETERS;
+use crate::wins::{WinsProfile, WinsVersion};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::net::Ipv4Addr;
+
+impl ImportedNetwork {
+    pub(super) fn add_servers(&mut self, exports: &[Export]) {
+        let named = self.named_servers();
+        let facts = || exports.iter().flat_map(|it| &it.servers);
+        let known = facts().filter_map(|it| it.address).chain(named.iter().copied());
+        let mut candidates = Vec::from_iter(known.filter(|&it| is_usable(it)));
+        let mut homes = BTreeMap::new();
+        for export in exports.iter().filter(|it| it.database_of.is_some() || !it.records.is_empty())
+        {
+            let home = self.add_database(export, &candidates);
+            homes.insert(export.file.clone(), home);
+            candidates.insert(0, home);
+        }
+        let mut configured = BTreeSet::new();
+        for fact in facts() {
+            let server = self.server_meant(fact, &candidates, &configured);
+            self.configure(server, fact);
+            configured.extend((!fact.partners.is_empty() && fact.at.line > 0).then_some(server));
+        }
+        for address in named {
+            if !self.servers.contains_key(&self.first_address(address)) {
+                self.server(address);
+                self.machine(address).guessed.insert("wins", "others name it; does it still run?");
+            }
+        }
+        if self.servers.is_empty() && !self.records.is_empty() {
+            let address = self.invent("wins");
+            self.server(address);
+        }
+        for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
+            record.owner = homes.get(&record.at.file).copied();
+            for address in
+                record.addresses.iter().filter(|_| !record.is_static && record.is_active())
+            {
+                let machine = self.machines.get_mut(address);
+                machine.into_iter().for_each(|it| it.owner = it.owner.or(record.owner));
+            }
+        }
+        self.complete_partners();
+        self.drop_impossible_settings();
+    }
+
+    /// The server at an address, new if need be.
+    pub(super) fn server(&mut self, address: Ipv4Addr) -> &mut ImportedServer {
+        self.machine(address).purpose.get_or_insert("wins");
+        self.servers.entry(self.first_address(address)).or_default()
+    }
+
+    /// Those that records, clients, scopes and zones name, each once.
+    fn named_servers(&self) -> Vec<Ipv4Addr> {
+        let scopes = self.scopes().map(|(.., scope)| &scope.options);
+        let told =
+            scopes.chain(self.machines.values().map(|it| &it.options)).flat_map(|it| &it.wins);
+        let zones = self.zones.values().flat_map(|it| &it.wins).map(|it| &it.servers);
+        let owners = self.records.values().filter(|it| it.is_active()).flat_map(|it| &it.owner);
+        let answering = self.machines.values().flat_map(|it| &it.owner);
+        let mut seen = BTreeSet::new();
+        told.chain(zones)
+            .flatten()
+            .chain(owners)
+            .chain(answering)
+            .copied()
+            .filter(|&it| is_usable(it) && seen.insert(it))
+            .collect()
+    }
+
+    /// The server whose database an export is.
+    fn add_database(&mut self, export: &Export, candidates: &[Ipv4Addr]) -> Ipv4Addr {
+        let mut owners: BTreeMap<Ipv4Addr, usize> = BTreeMap::new();
+        for owner in export
+            .records
+            .iter()
+            .filter(|it| it.is_active())
+            .filter_map(|it| it.owner)
+            .filter(|&it| is_usable(it))
+        {
+            *owners.entry(self.first_address(owner)).or_default() += 1;
+        }
+        let largest = owners.iter().rev().max_by_key(|(_, count)| **count).map(|(owner, _)| owner);
+        let likely = largest.or(candidates.first()).copied();
+        let home = match (&export.database_of, export.servers.first()) {
+            (Some(MachineRef::Address(_)), _) => self.locate(export.database_of.as_ref(), "wins"),
+            (_, Some(fact)) if fact.name.is_some() || fact.address.is_some() => {
+                self.server_meant(fact, candidates, &BTreeSet::new())
+            }
+            (Some(MachineRef::Name(name)), _)
+                if self.address_of(name).is_some() || likely.is_none() =>
+            {
+                self.locate(export.database_of.as_ref(), "wins")
+            }
+            _ => {
+                self.doubts
+                    .guesses
+                    .extend(likely.map(|it| format!("{} is the database of {it}", export.file)));
+                self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
+            }
+        };
+        // A script of static mappings is no whole database.
+        let is_whole = export.records.is_empty()
+            || export.records.iter().any(|it| !it.is_static || it.owner.is_some());
+        let server = self.server(home);
+        if is_whole {
+            server.owners.get_or_insert_default().extend(owners.into_keys());
+        }
+        home
+    }
+
+    /// Without an address, a configuration is that of the first server which it can be.
+    fn server_meant(
+        &mut self,
+        fact: &WinsServerFact,
+        candidates: &[Ipv4Addr],
+        configured: &BTreeSet<Ipv4Addr>,
+    ) -> Ipv4Addr {
+        let known = fact.address.or_else(|| self.address_of(fact.name.as_ref()?));
+        let partners = Vec::from_iter(fact.partners.iter().filter_map(|it| match &it.partner {
+            MachineRef::Address(address) => Some(*address),
+            MachineRef::Name(name) => self.address_of(name),
+        }));
+        let may_be = |address: &Ipv4Addr| {
+            let has_name = self.machines.get(address).is_some_and(|it| it.computer.is_some());
+            !(partners.contains(address)
+                || !partners.is_empty() && configured.contains(address)
+                || has_name && fact.name.is_some())
+        };
+        let likely = candidates.iter().copied().find(may_be).filter(|_| known.is_none());
+        self.doubts
+            .guesses
+            .extend(likely.map(|it| format!("{} is about the server {it}", fact.at.file)));
+        let address = self.locate(known.or(likely).map(MachineRef::Address).as_ref(), "wins");
+        fact.name.iter().for_each(|name| self.call(address, name));
+        address
+    }
+
+    fn configure(&mut self, address: Ipv4Addr, fact: &WinsServerFact) {
+        if fact.is_samba {
+            self.machine(address).profile = Some("samba");
+        }
+        let owns = self.machines.values().any(|it| it.owner == Some(address));
+        let server = self.server(address);
+        server.is_silent = fact.is_silent && server.owners.is_none() && !owns;
+        server.persona_non_grata.extend(&fact.persona_non_grata);
+        for (key, (at, value)) in &fact.settings {
+            let (by, taken) =
+                self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
+            if taken != *value {
+                self.doubts.contradict(
+                    format_args!("{key} of {address}"),
+                    (&taken, &by),
+                    (value, at),
+                );
+            }
+        }
+        fact.partners.iter().for_each(|partner| self.add_partner(address, partner));
+    }
+
+    /// Samba and the registry take values that the simulated server does not.
+    fn drop_impossible_settings(&mut self) {
+        for (address, server) in &mut self.servers {
+            let (version, sp) = match self.machines[address].profile {
+                Some("nt40") => (WinsVersion::Nt40, 6),
+                Some("w2k") => (WinsVersion::W2k, 0),
+                _ => (WinsVersion::W2k3, 0),
+            };
+            let (mut profile, mut open) = (WinsProfile::new(version, sp), server.settings.clone());
+            // One timer's limits depend on another.
+            for _ in 0..open.len() {
+                open.retain(|key, (_, value)| !try_setting(&mut profile, key, *value));
+            }
+            for (key, (at, value)) in open {
+                server.settings.remove(key);
+                self.doubts.guesses.push(format!(
+                    "{at}: {key} = {value} is beyond the limits of Windows: the default is used"
+                ));
+            }
+        }
+    }
+}
+
+fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> bool {
+    let (node, mut changed) = (override_value(0, 0, &value.to_string()), profile.clone());
+    let is_allowed =
+        PARAMETERS.keys.iter().any(|it| it.name == key && fits(&node, &it.kind).is_ok());
+    let is_good =
+        is_allowed && PARAMETERS.set(&mut changed, key, &node) && changed.validate().is_ok();
+    if is_good {
+        *profile = changed;
+    }
+    is_good
+}
+
+/// As a scenario writes it.
+impl fmt::Display for SettingValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SettingValue::Flag(on) => write!(f, "{on}"),
+            SettingValue::Number(number) => write!(f, "{number}"),
+            SettingValue::Time(time) => write!(f, "\"{}\"", time.exactly()),
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! Subnets: those of DHCP scopes and masks, then as many more as it takes to give every machine one.
+
+use super::network::{ImportedNetwork, ImportedSubnet, is_usable, joined};
+use crate::import::facts::{Cite, Export, OptionFacts, ScopeFact};
+use crate::net::Prefix;
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+/// First and last addresses, in order, with gaps between them.
+pub type AddressRuns = Vec<(Ipv4Addr, Ipv4Addr)>;
+
+const USUAL_BITS: u8 = 24;
+const TWO_SITES: &str =
+    "two subnets with the same addresses? A scenario has each address once: import each site alone";
+
+impl ImportedNetwork {
+    pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
+        for fact in exports.iter().flat_map(|it| &it.dhcp) {
+            let mut server = None;
+            for scope in fact.scopes.iter().filter(|it| it.active) {
+                if !self.add_subnet(scope.subnet, &scope.at) {
+                    continue;
+                }
+                let (options, ranges) =
+                    (scope.options.or(&fact.options), without(&scope.ranges, &scope.excluded));
+                let scope = ScopeFact { options, ranges, excluded: Vec::new(), ..scope.clone() };
+                if !self.join_scope(&scope) {
+                    let server =
+                        *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
+                    self.subnets
+                        .entry(scope.subnet.network())
+                        .and_modify(|it| it.dhcp = Some((server, scope)));
+                }
+            }
+        }
+        for scope in
+            exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.scopes).filter(|it| !it.active)
+        {
+            self.add_subnet(scope.subnet, &scope.at);
+        }
+        for client in exports.iter().flat_map(|it| &it.clients) {
+            for prefix in client.addresses.iter().filter_map(|it| it.1) {
+                // A broadcast address tells where a subnet ends, not where it begins.
+                if !self.overlapping(prefix).any(|it| it.prefix.broadcast() == prefix.broadcast()) {
+                    self.add_subnet(prefix, &client.at);
+                }
+            }
+        }
+    }
+
+    /// Whether the network has just this subnet now.
+    fn add_subnet(&mut self, prefix: Prefix, at: &Cite) -> bool {
+        let known = self
+            .overlapping(prefix)
+            .next()
+            .map(|it| (it.prefix, it.at.clone().unwrap_or_default()));
+        match known {
+            None if !is_usable(next(prefix.network())) => return false,
+            None => self.put_subnet(prefix, Some(at.clone())),
+            Some((other, _)) if other == prefix => {}
+            Some((other, by)) => {
+                self.doubts.contradict(TWO_SITES, (&other, &by), (&prefix, at));
+                return false;
+            }
+        }
+        true
+    }
+
+    fn put_subnet(&mut self, prefix: Prefix, at: Option<Cite>) {
+        self.subnets.insert(
+            prefix.network(),
+            ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp: None },
+        );
+    }
+
+    fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {
+        let before = self.subnets.range(..=prefix.broadcast()).rev().map(|(_, it)| it);
+        before.take_while(move |it| it.prefix.overlaps(prefix))
+    }
+
+    /// Joins a scope with an earlier one of its subnet, if there is one: servers often share a range.
+    fn join_scope(&mut self, scope: &ScopeFact) -> bool {
+        let subnet = scope.subnet;
+        let Some((_, known)) =
+            self.subnets.get_mut(&subnet.network()).and_then(|it| it.dhcp.as_mut())
+        else {
+            return false;
+        };
+        for ((what, taken), (_, other)) in
+            told(&known.options).into_iter().zip(told(&scope.options))
+        {
+            if let Some((taken, other)) = taken.zip(other).filter(|(a, b)| a != b) {
+                self.doubts.contradict(
+                    format_args!("{what} of {subnet}"),
+                    (&taken, &known.at),
+                    (&other, &scope.at),
+                );
+            }
+        }
+        let is_shared = without(&scope.ranges, &known.ranges) != scope.ranges;
+        let has_other_router =
+            known.options.router.zip(scope.options.router).is_some_and(|(a, b)| a != b);
+        if is_shared || has_other_router {
+            self.doubts.contradictions.insert(format!(
+                "{subnet} is given out by {} and by {}: {TWO_SITES}",
+                known.at, scope.at
+            ));
+        } else if !scope.ranges.is_empty() {
+            self.doubts.guesses.push(format!(
+                "{} and {} split one subnet, {subnet}: one server has both ranges here",
+                known.at, scope.at
+            ));
+        }
+        known.options = known.options.or(&scope.options);
+        known.ranges = runs(known.ranges.iter().chain(&scope.ranges).copied());
+        true
+    }
+
+    pub(super) fn add_other_subnets(&mut self) {
+        let taken = BTreeSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
+        let free = |prefix: Prefix| {
+            (next(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
+        };
+        // Neither end can be a host's, and the router needs an address.
+        let holds_all = |prefix: &Prefix| {
+            !taken.contains(&prefix.network())
+                && !taken.contains(&prefix.broadcast())
+                && free(*prefix).is_some()
+        };
+        let mut done: Option<Prefix> = None;
+        for &address in &taken {
+            if done.is_some_and(|it| it.contains(address)) {
+                continue;
+            }
+            done = self.subnet_of(address).map(|it| it.prefix).filter(holds_all);
+            if done.is_none() {
+                let sizes = (8..=USUAL_BITS).rev().chain(USUAL_BITS + 1..=30);
+                let mut all = sizes.filter_map(|bits| Prefix::new(address, bits)).filter(holds_all);
+                let swallows =
+                    |new: &Prefix| self.overlapping(*new).all(|it| it.prefix.bits() > new.bits());
+                let is_open = |new: &Prefix| self.overlapping(*new).all(|it| it.at.is_none());
+                done = all.clone().filter(swallows).find(is_open).or_else(|| all.find(swallows));
+                done.into_iter().for_each(|prefix| self.widen(prefix, address));
+            }
+        }
+        for subnet in self.subnets.values_mut() {
+            let told = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
+            subnet.router = told
+                .filter(|it| subnet.prefix.has_host(*it) && !taken.contains(it))
+                .or_else(|| free(subnet.prefix));
+        }
+        for (address, machine) in &mut self.machines {
+            let subnet = |address: &Ipv4Addr| {
+                self.subnets.range(..=*address).next_back().map(|(network, _)| *network)
+            };
+            let mut seen = BTreeSet::from([subnet(address)]);
+            machine.more_addresses.retain(|it| seen.insert(subnet(it)));
+        }
+    }
+
+    /// A guessed subnet for an address, in the place of those within it.
+    fn widen(&mut self, prefix: Prefix, address: Ipv4Addr) {
+        for (old, at) in
+            Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))
+        {
+            self.subnets.remove(&old.network());
+            self.doubts.contradictions.extend(at.map(|at| format!("{old} by {at} leaves no place for the machine at {address}: {prefix} is taken, without DHCP")));
+        }
+        self.put_subnet(prefix, None);
+    }
+}
+
+fn told(options: &OptionFacts) -> [(&'static str, Option<String>); 6] {
+    [
+        ("WINS servers", options.wins.as_ref().map(joined)),
+        ("node type", options.node_type.map(|it| format!("{it:?}"))),
+        ("NetBIOS", options.netbios.map(|it| it.to_string())),
+        ("router", options.router.map(|it| it.to_string())),
+        ("DNS servers", options.dns.as_ref().map(joined)),
+        ("DNS domain", options.domain.clone()),
+    ]
+}
+
+fn next(address: Ipv4Addr) -> Ipv4Addr {
+    Ipv4Addr::from_bits(address.to_bits().saturating_add(1))
+}
+
+/// The same addresses in the fewest ranges.
+pub fn runs(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRuns {
+    let mut all = AddressRuns::new();
+    for (first, last) in BTreeSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
+        match all.last_mut() {
+            Some((_, end)) if first <= next(*end) => *end = last.max(*end),
+            _ => all.push((first, last)),
+        }
+    }
+    all
+}
+
+/// The addresses of `ranges` that are in none of `holes`.
+pub fn without(ranges: &[(Ipv4Addr, Ipv4Addr)], holes: &[(Ipv4Addr, Ipv4Addr)]) -> AddressRuns {
+    let (holes, mut left) = (runs(holes.iter().copied()), AddressRuns::new());
+    for (mut first, last) in runs(ranges.iter().copied()) {
+        let within = holes[holes.partition_point(|hole| hole.1 < first)..]
+            .iter()
+            .take_while(|hole| hole.0 <= last);
+        for &(from, to) in within {
+            left.extend((first < from).then(|| (first, Ipv4Addr::from_bits(from.to_bits() - 1))));
+            first = next(to);
+        }
+        left.extend((first <= last).then_some((first, last)));
+    }
+    left
+}

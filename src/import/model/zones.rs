@@ -1,0 +1,117 @@
+//! DNS: it knows what zone files and captures show, and no more. So a gap in the sources looks like harm,
+//! never like safety.
+
+use super::network::{ImportedNetwork, is_usable, joined};
+use crate::dns::DnsName;
+use crate::import::facts::{Cite, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+const GLOBAL_NAMES: &str = "globalnames";
+
+/// Whether a scenario takes it for just this name.
+pub(super) fn is_dns_name(text: &str) -> bool {
+    text.parse::<DnsName>().is_ok_and(|name| name.as_str() == text)
+}
+
+impl ImportedNetwork {
+    pub(super) fn add_zone(&mut self, fact: &ZoneFact) {
+        let is_global = fact.name == GLOBAL_NAMES;
+        let mut own: BTreeMap<&String, (Cite, BTreeSet<String>)> = BTreeMap::new();
+        for (at, name, address) in &fact.addresses {
+            own.entry(name).or_insert((at.clone(), BTreeSet::new())).1.insert(address.to_string());
+        }
+        for (at, name, full) in &fact.aliases {
+            own.entry(name).or_insert((at.clone(), BTreeSet::from([full.clone()])));
+        }
+        if !is_global && is_dns_name(&fact.name) {
+            let zone = self.zones.entry(fact.name.clone()).or_default();
+            zone.wins = zone.wins.take().or(fact.wins.clone());
+        }
+        let is_data = |it: &String| {
+            it.parse::<Ipv4Addr>().is_ok()
+                || is_dns_name(it) && it.contains('.') && it.contains(char::is_alphabetic)
+        };
+        for (name, (at, data)) in own {
+            let full = format!("{name}.{}", fact.name);
+            let is_within = if is_global {
+                !name.contains('.')
+            } else {
+                !name.ends_with(&format!(".{}", fact.name))
+            };
+            if !(is_dns_name(&full) && is_within && data.iter().all(is_data)) {
+                self.doubts
+                    .guesses
+                    .push(format!("{at}: nobody needs {full}, which a scenario cannot hold"));
+                continue;
+            }
+            let records =
+                self.zones.get_mut(&fact.name).map_or(&mut self.global_names, |it| &mut it.records);
+            let (by, taken) = records.entry(name.clone()).or_insert((at.clone(), data.clone()));
+            // A capture shows the address that an alias leads to.
+            let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
+            if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
+                self.doubts.contradict(full, (&joined(&*taken), by), (&joined(&data), &at));
+            }
+        }
+    }
+
+    pub(super) fn add_dns_servers(&mut self, exports: &[Export]) {
+        let own = BTreeSet::from_iter(
+            self.machines.keys().chain(self.subnets.keys()).map(|it| it.octets()[0]),
+        );
+        // A provider's server knows none of the network's names.
+        let is_own =
+            |it: &Ipv4Addr| is_usable(*it) && (it.is_private() || own.contains(&it.octets()[0]));
+        let passing_on = exports
+            .iter()
+            .flat_map(|it| &it.lookups)
+            .filter(|it| it.is_for_dns)
+            .map(|it| it.client);
+        let mut named = Vec::from_iter(passing_on.filter(is_own));
+        let asks_wins = named.first().copied();
+        let scopes =
+            self.subnets.values_mut().filter_map(|it| Some(&mut it.dhcp.as_mut()?.1.options));
+        for OptionFacts { dns, domain, .. } in
+            scopes.chain(self.machines.values_mut().map(|it| &mut it.options))
+        {
+            dns.iter_mut().for_each(|all| all.retain(is_own));
+            domain.take_if(|it| !is_dns_name(it) || it == GLOBAL_NAMES);
+            named.extend(dns.iter().flatten());
+            domain
+                .iter()
+                .filter(|_| dns.is_some())
+                .for_each(|it| _ = self.zones.entry(it.clone()).or_default());
+        }
+        let facts = || exports.iter().flat_map(|it| &it.zones);
+        if named.is_empty() && facts().next().is_some() {
+            let primary = facts().flat_map(|it| &it.servers).find_map(|it| MachineRef::of(it));
+            named.push(self.locate(primary.as_ref(), "dns"));
+        }
+        let mut seen = BTreeSet::new();
+        for address in named {
+            let address = self.locate(Some(&MachineRef::Address(address)), "dns");
+            self.dns_servers.extend(seen.insert(address).then_some(address));
+        }
+        asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
+        self.doubts.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
+            _ if self.dns_servers.is_empty() => {
+                "nobody has DNS, for no source shows it: the worst case. Add a zone file"
+            }
+            false => "DNS knows only what it was seen to answer: the worst case. Add a zone file",
+            true => "DNS knows what the sources show; no host adds itself",
+        }));
+    }
+
+    /// A DNS server was seen to ask WINS, but not for which zone.
+    fn guess_wins_record(&mut self, server: Ipv4Addr) {
+        let Some(servers) = self.machine(server).options.wins.clone() else { return };
+        if self.zones.values().all(|it| it.wins.is_none())
+            && let Some((name, zone)) = self.zones.iter_mut().next()
+        {
+            zone.wins =
+                Some(WinsLookupFact { at: Cite::default(), servers, timeout: None, cache: None });
+            self.doubts.guesses.push(format!("{server} asks WINS for the zone {name}"));
+        }
+    }
+}

@@ -1,0 +1,304 @@
+//! What was pulled from a server or seen in captures, as the same facts that files give.
+
+use super::facts::*;
+use crate::audit::is_through_dns;
+use crate::base::{SimDuration, WallTime};
+use crate::net::Prefix;
+use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
+use crate::wins::replication::from_wire;
+use crate::wins::{NameKind, Owner, WinsProfile, WinsVersion};
+use crate::wire::name_service::NodeType;
+use crate::wire::replication::ReplicaRecord;
+use crate::wire::{NetbiosName, Suffix, is_a_host};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+impl Export {
+    /// The database of a server as replication carries it, still empty.
+    pub fn replicated(source: &str, server: Ipv4Addr) -> Export {
+        let database_of = Some(MachineRef::Address(server));
+        Export { file: source.into(), format: "replication", database_of, ..Export::default() }
+    }
+
+    /// Adds records of one owner.
+    pub fn add_replicas(&mut self, owner: Option<Ipv4Addr>, replicas: &[ReplicaRecord]) {
+        let (at, profile) = (self.whole(), WinsProfile::new(WinsVersion::W2k3, 0));
+        for wire in replicas {
+            let Some(record) = from_wire(wire, Owner(Ipv4Addr::UNSPECIFIED), &profile, WallTime(0))
+            else {
+                let (kind, why) = (RemarkKind::NotUnderstood, "a record in the reserved state");
+                self.remarks.push(ExportRemark {
+                    at: at.clone(),
+                    kind,
+                    why,
+                    text: wire.name.to_string(),
+                });
+                continue;
+            };
+            let addresses = record.members.as_slice().iter().map(|member| member.address);
+            self.records.push(RecordFact {
+                addresses: addresses.filter(|&address| is_a_host(address)).collect(),
+                scope: record.scope,
+                kind: record.kind,
+                state: record.state,
+                is_static: wire.is_static,
+                node_type: Some(wire.node_type),
+                owner,
+                version: Some(wire.version),
+                ..RecordFact::new(at.clone(), wire.name)
+            });
+        }
+    }
+
+    /// Warns if a whole database has no static record: that may be the server's doing.
+    pub fn doubt_missing_statics(&mut self) {
+        if !self.records.iter().any(|record| record.is_static) {
+            let why = "no static records came; Windows gives them to configured partners only";
+            self.remarks.push(ExportRemark {
+                at: self.whole(),
+                kind: RemarkKind::Warning,
+                why,
+                text: String::new(),
+            });
+        }
+    }
+
+    /// What captures show: an export for each file, and one for each server that replicates in it.
+    pub fn of_traffic(seen: &SeenTraffic) -> Vec<Export> {
+        let empty =
+            |file: &str| Export { file: file.into(), format: "capture", ..Export::default() };
+        let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
+        // A machine that had no lease for a while is there with its true address too.
+        for (&address, host) in seen.hosts.iter().filter(|(address, _)| !address.is_link_local()) {
+            files[host.file].add_seen_host(seen, address, host);
+        }
+        for &address in seen.servers.keys() {
+            files[seen.hosts.get(&address).map_or(0, |host| host.file)]
+                .add_seen_server(seen, address);
+        }
+        if let Some(first) = files.first_mut() {
+            first.zones = zones(seen, &first.whole());
+        }
+        let mut databases = BTreeMap::new();
+        for it in seen.records.values() {
+            let empty = || Export::replicated(&seen.files[it.file].name, it.server);
+            let database = databases.entry((it.file, it.server)).or_insert_with(empty);
+            database.add_replicas(it.owner, std::slice::from_ref(&it.record));
+        }
+        files.into_iter().chain(databases.into_values()).collect()
+    }
+
+    /// The file without a line.
+    pub(super) fn whole(&self) -> Cite {
+        Cite { file: self.file.clone(), line: 0 }
+    }
+
+    fn add_seen_host(&mut self, seen: &SeenTraffic, address: Ipv4Addr, host: &SeenHost) {
+        let asks = self.add_questions(seen, address, host);
+        let by_mask = host
+            .lease
+            .as_ref()
+            .and_then(|it| Prefix::new(address, it.mask?.to_bits().leading_ones() as u8));
+        let lease = host.lease.as_deref().filter(|lease| lease.lasts.is_some());
+        if let (Some(lease), Some(subnet)) = (lease, by_mask) {
+            self.add_lease(lease, subnet);
+        }
+        if !asks && host.names.is_empty() && host.wins_servers.is_empty() && lease.is_none() {
+            return;
+        }
+        // Who is master browser changes, and WINS keeps neither of its names for it.
+        let is_kept = |name: &NetbiosName| {
+            name.suffix() != Suffix::LOCAL_MASTER && *name != NetbiosName::MSBROWSE
+        };
+        let mut names: BTreeMap<Ipv4Addr, Vec<_>> = BTreeMap::new();
+        for (name, how) in host.names.iter().filter(|(name, how)| is_kept(name) && !how.is_given_up)
+        {
+            names.entry(how.address).or_default().push((*name, how.is_group));
+        }
+        let own = names.remove(&address).unwrap_or_default();
+        let told = host.lease.as_deref().map(options_of).unwrap_or_default();
+        let wins = some(&host.wins_servers);
+        let options = OptionFacts {
+            wins: wins.clone(),
+            // Tools call themselves B-nodes when they talk to a server.
+            node_type: host.node_type.filter(|&it| it != NodeType::B || wins.is_none()),
+            netbios_scope: Some(host.scope.clone()).filter(|scope| !scope.is_none()),
+            dns: some(&host.dns_servers),
+            domain: host.dns_suffixes.first().cloned(),
+            ..OptionFacts::default()
+        };
+        let is_own =
+            |name: &NetbiosName| !names.values().flatten().any(|(it, _)| it.base() == name.base());
+        self.clients.push(ClientFact {
+            at: self.whole(),
+            name: host.computer().filter(is_own).map(|name| name.text()),
+            addresses: vec![(
+                address,
+                by_mask.or_else(|| by_broadcast(address, host.broadcast_address?)),
+            )],
+            by_dhcp: lease.map(|_| true),
+            options: options.or(&told),
+            search: if host.dns_suffixes.len() > 1 {
+                host.dns_suffixes.clone()
+            } else {
+                Vec::new()
+            },
+            server_type: host.announced.map(|said| said.server_type.0),
+            profile: host.system().and_then(|system| system.profile),
+            names: own,
+            ..ClientFact::default()
+        });
+        // Those for whom it speaks.
+        for (address, names) in names {
+            let options = OptionFacts { wins: wins.clone(), ..OptionFacts::default() };
+            let addresses = vec![(address, None)];
+            self.clients.push(ClientFact {
+                at: self.whole(),
+                addresses,
+                names,
+                options,
+                ..ClientFact::default()
+            });
+        }
+    }
+
+    /// Whether the host asked for anything but noise.
+    fn add_questions(&mut self, seen: &SeenTraffic, client: Ipv4Addr, host: &SeenHost) -> bool {
+        let before = self.lookups.len();
+        let [first, last] = [0, u8::MAX].map(|byte| (client, NetbiosName::from_bytes([byte; 16])));
+        for (&(_, name), asked) in
+            seen.questions.range(first..=last).filter(|(_, it)| it.noise.is_none())
+        {
+            let ways = [
+                (&asked.wins, asked.wins.from),
+                (&asked.broadcast, None),
+                (&asked.llmnr, None),
+                (&asked.mdns, None),
+            ];
+            if let Some((way, owner)) = ways.into_iter().find(|(way, _)| way.is_found()) {
+                let addresses =
+                    Vec::from_iter(way.addresses.iter().copied().filter(|&it| is_a_host(it)));
+                let kind = match addresses.len() {
+                    0 => NameKind::Group,
+                    _ if name.suffix() == Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,
+                    1 => NameKind::Unique,
+                    _ => NameKind::Multihomed,
+                };
+                let scope = host.scope.clone();
+                self.answers.push(RecordFact {
+                    kind,
+                    addresses,
+                    owner,
+                    scope,
+                    ..RecordFact::new(self.whole(), name)
+                });
+            }
+            if asked.packets() > 0 || asked.is_found() {
+                self.lookups.push(LookupFact {
+                    client,
+                    name,
+                    every: SimDuration(seen.span.nanos() / u64::from(asked.times.max(1))),
+                    skips_dns: is_host_name(&name)
+                        && asked.dns.asked == 0
+                        && !host.dns_servers.is_empty(),
+                    is_for_dns: asked.is_for_dns,
+                });
+            }
+        }
+        self.lookups.len() > before
+    }
+
+    fn add_lease(&mut self, lease: &SeenLease, subnet: Prefix) {
+        let (at, server) = (self.whole(), lease.server.map(MachineRef::Address));
+        let scope = ScopeFact { options: options_of(lease), ..ScopeFact::new(at.clone(), subnet) };
+        match self.dhcp.iter_mut().find(|known| known.server == server) {
+            Some(known) if known.scopes.iter().any(|it| it.subnet == subnet) => {}
+            Some(known) => known.scopes.push(scope),
+            None => self.dhcp.push(DhcpServerFact {
+                at,
+                server,
+                scopes: vec![scope],
+                ..DhcpServerFact::default()
+            }),
+        }
+    }
+
+    fn add_seen_server(&mut self, seen: &SeenTraffic, address: Ipv4Addr) {
+        let (at, server) = (self.whole(), seen.servers[&address]);
+        let sources =
+            seen.partners.range((address, Ipv4Addr::UNSPECIFIED)..=(address, Ipv4Addr::BROADCAST));
+        let partners = sources.map(|(&(_, from), how)| {
+            let seconds = how.pull_interval.map(|it| (it + SimDuration::from_millis(500)).secs());
+            let interval = seconds
+                .filter(|&it| it > 0)
+                .map(|it| ("interval", SettingValue::Time(SimDuration::from_secs(it))));
+            PartnerFact {
+                at: at.clone(),
+                partner: MachineRef::Address(from),
+                pull: Some(interval.into_iter().collect()),
+                push: None,
+            }
+        });
+        let renewal = server
+            .renewal_interval
+            .map(|it| ("renewal_interval", (at.clone(), SettingValue::Time(it))));
+        self.servers.push(WinsServerFact {
+            address: Some(address),
+            settings: renewal.into_iter().collect(),
+            partners: partners.collect(),
+            is_silent: server.requests > 0 && server.answers == 0,
+            at,
+            ..WinsServerFact::default()
+        });
+    }
+}
+
+fn some(addresses: &[Ipv4Addr]) -> Option<Vec<Ipv4Addr>> {
+    (!addresses.is_empty()).then(|| addresses.to_vec())
+}
+
+fn options_of(lease: &SeenLease) -> OptionFacts {
+    OptionFacts {
+        wins: some(&lease.wins_servers),
+        node_type: lease.node_type,
+        netbios_scope: None,
+        netbios: lease.netbios_off.then_some(false),
+        router: lease.router,
+        dns: some(&lease.dns_servers),
+        domain: lease.domain.clone(),
+        lease: lease.lasts,
+    }
+}
+
+/// The subnet with this broadcast address that is nearest to a /24 in size.
+fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
+    let all = (8..=30).filter_map(|bits| Prefix::new(address, bits));
+    all.filter(|it| it.broadcast() == broadcast).min_by_key(|it| it.bits().abs_diff(24))
+}
+
+/// What DNS answered by itself, and where it asked WINS.
+fn zones(seen: &SeenTraffic, at: &Cite) -> Vec<ZoneFact> {
+    let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
+    let servers = Vec::from_iter(BTreeSet::from_iter(for_dns.filter_map(|it| it.wins.from)));
+    let mut zones = BTreeMap::new();
+    for (full, answer) in &seen.dns_names {
+        let Some((label, name)) = full.split_once('.') else { continue };
+        let zone = zones.entry(name).or_insert_with(|| ZoneFact {
+            at: at.clone(),
+            name: name.into(),
+            ..ZoneFact::default()
+        });
+        if is_through_dns(seen, short_name(full), answer) {
+            zone.wins = some(&servers).map(|servers| WinsLookupFact {
+                at: at.clone(),
+                servers,
+                timeout: None,
+                cache: None,
+            });
+        } else {
+            zone.addresses
+                .extend(answer.addresses.iter().map(|&it| (at.clone(), label.into(), it)));
+        }
+    }
+    zones.into_values().collect()
+}

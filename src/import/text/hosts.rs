@@ -1,0 +1,270 @@
+//! Entries of hosts. Machines are alike if the same would be written of them.
+
+use super::page::{TomlPage, address_texts, list, name_text, text};
+use super::templates::{HostTemplate, templates};
+use crate::audit::fits_dns;
+use crate::import::model::{ImportedHost, ImportedNetwork};
+use crate::measure::figures::some_of;
+use crate::scenario::document::quoted_key;
+use crate::wire::lmhosts::LmhostsMapping;
+use crate::wire::name_service::NodeType;
+use crate::wire::{NetbiosName, Suffix};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+const BEFORE_2000: [&str; 6] = ["wfw", "w95", "w98", "nt35", "nt351", "nt40"];
+/// WINS servers that every version takes (Q870623).
+const USUAL_SERVERS_MAX: usize = 2;
+
+/// The parts of the file that have hosts, in order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HostChapter {
+    Servers,
+    Odd,
+    Others,
+}
+
+pub struct HostEntry {
+    pub chapter: HostChapter,
+    pub template: HostTemplate,
+    pub oddities: Vec<String>,
+    /// All keys that its hosts share.
+    body: String,
+}
+
+/// What each name of a domain is called in the file.
+pub type DomainIds = BTreeMap<NetbiosName, String>;
+
+impl ImportedNetwork {
+    /// A machine by its name; an address of nobody as it is.
+    pub(super) fn reference(&self, address: &Ipv4Addr) -> String {
+        self.machines.get(&self.first_address(*address)).map_or(text(address), |it| text(&it.id))
+    }
+
+    pub(super) fn references<'a>(&self, all: impl IntoIterator<Item = &'a Ipv4Addr>) -> String {
+        list(all.into_iter().map(|it| self.reference(it)))
+    }
+
+    fn subnet_id(&self, address: Ipv4Addr) -> &str {
+        self.subnet_of(address).map_or("", |it| &it.id)
+    }
+
+    pub(super) fn domain_ids(&self) -> DomainIds {
+        let id = |name: NetbiosName| {
+            let text = name.text();
+            (name, if fits_dns(text.as_bytes()) { text.to_lowercase() } else { text })
+        };
+        self.machines
+            .values()
+            .filter(|it| it.has_netbios())
+            .filter_map(ImportedHost::controls)
+            .map(id)
+            .collect()
+    }
+
+    pub(super) fn entries(&self, domains: &DomainIds) -> Vec<HostEntry> {
+        let servers = self.infrastructure();
+        let mut alike: BTreeMap<_, Vec<Ipv4Addr>> = BTreeMap::new();
+        for (&address, machine) in &self.machines {
+            let oddities = machine.oddities();
+            let chapter = match servers.contains(&address) || machine.controls().is_some() {
+                true => HostChapter::Servers,
+                false if oddities.is_empty() => HostChapter::Others,
+                false => HostChapter::Odd,
+            };
+            let apart = (chapter == HostChapter::Servers)
+                .then(|| (!self.servers.contains_key(&address), address));
+            let place = (chapter, apart, self.subnet_of(address).map(|it| it.prefix));
+            alike.entry((place, oddities, self.body(machine, domains))).or_default().push(address);
+        }
+        let mut entries = Vec::new();
+        for (((chapter, ..), oddities, body), hosts) in alike {
+            let entry = |template| HostEntry {
+                chapter,
+                template,
+                oddities: oddities.clone(),
+                body: body.clone(),
+            };
+            entries.extend(templates(self, hosts).into_iter().map(entry));
+        }
+        entries
+    }
+
+    pub(super) fn write_entry(&self, entry: &HostEntry, page: &mut TomlPage) {
+        let (hosts, key) = (&entry.template.hosts, quoted_key(&entry.template.text));
+        let first = &self.machines[&hosts[0]];
+        page.line("");
+        if !entry.oddities.is_empty() {
+            page.comment(&entry.oddities.join("; "));
+        }
+        page.line(format_args!("[host.{key}]"));
+        page.set("on", text(self.subnet_id(hosts[0])));
+        page.guessed(first.guess("on"));
+        match hosts[..] {
+            _ if first.is_leased() => {}
+            [one] => page.set("address", text(one)),
+            _ => page.list("address", address_texts(hosts)),
+        }
+        page.guessed(first.guess("address"));
+        page.0 += &entry.body;
+        for machine in hosts.iter().map(|it| &self.machines[it]).filter(|it| it.has_netbios()) {
+            machine
+                .user()
+                .into_iter()
+                .for_each(|user| page.set(&format!("user.{}", machine.id), text(user.text())));
+        }
+    }
+
+    fn body(&self, machine: &ImportedHost, domains: &DomainIds) -> String {
+        let mut page = TomlPage::default();
+        if machine.is_leased() {
+            page.set("dhcp", true);
+            page.guessed(machine.guess("dhcp"));
+        }
+        for &address in &machine.more_addresses {
+            page.set(&format!("also_on.{}", self.subnet_id(address)), text(address));
+        }
+        page.set("profile", text(machine.profile.unwrap_or_default()));
+        page.guessed(machine.guess("profile"));
+        if let Some(name) =
+            machine.computer.map(|it| it.text()).filter(|it| *it != machine.id.to_uppercase())
+        {
+            page.set("computer", text(name));
+        }
+        if machine.has_netbios() {
+            self.write_netbios(machine, &mut page);
+            write_names(machine, domains, &mut page);
+        } else {
+            page.set("nbt", false);
+        }
+        self.write_resolver(machine, &mut page);
+        page.0
+    }
+
+    fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlPage) {
+        let options = &machine.options;
+        if let Some(servers) = options.wins.as_ref().filter(|it| !it.is_empty()) {
+            page.set("nbt.servers", self.references(servers));
+            page.guessed(machine.guess("nbt.servers"));
+            if servers.len() > USUAL_SERVERS_MAX {
+                page.set("nbt.servers_max", servers.len());
+            }
+        }
+        options
+            .node_type
+            .iter()
+            .for_each(|it| page.set("nbt.node_type", text(format_args!("{it:?}"))));
+        if let Some(scope) = options.netbios_scope.as_ref().map(|it| it.text()) {
+            page.set("nbt.scope", text(if scope.is_empty() { "*" } else { &scope }));
+            if scope.contains(char::is_lowercase) {
+                page.set("nbt.capitalizes_scope", false);
+            }
+        }
+        if machine.is_proxy {
+            page.set("nbt.proxy", true);
+        }
+        page.list("nbt.lmhosts", machine.lmhosts.iter().map(lmhosts_line));
+    }
+
+    fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlPage) {
+        let options = &machine.options;
+        let servers = options.dns.as_ref().filter(|it| !it.is_empty());
+        let keys = [
+            servers.map(|it| format!("servers = {}", self.references(it))),
+            options.domain.as_ref().map(|it| format!("domain = {}", text(it))),
+            (!machine.search.is_empty())
+                .then(|| format!("search = {}", list(machine.search.iter().map(text)))),
+        ];
+        let keys = Vec::from_iter(keys.into_iter().flatten());
+        let is_of_use = if machine.is_leased() {
+            !keys.is_empty()
+        } else {
+            servers.is_some() && keys.len() > 1
+        };
+        if is_of_use {
+            page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
+            page.guessed(machine.guess("dns"));
+        } else if !self.dns_servers.is_empty() {
+            page.set("dns", true);
+        }
+    }
+}
+
+fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlPage) {
+    let mut left = machine.names.clone();
+    machine.user().iter().for_each(|user| _ = left.remove(user));
+    if let Some(domain) = machine.controls() {
+        let primary = domain.with_suffix(Suffix::DOMAIN_MASTER);
+        let is_primary = left.get(&primary) == Some(&false);
+        left.retain(|&name, _| name != domain && !(is_primary && name == primary));
+        page.set("nbt.domain", text(&domains[&domain]));
+        page.set("nbt.role", text(if is_primary { "pdc" } else { "bdc" }));
+    }
+    let of_kind = |is_group| left.iter().filter(move |it| *it.1 == is_group).map(|it| it.0);
+    let (own, others): (Vec<&NetbiosName>, Vec<_>) =
+        of_kind(false).partition(|name| machine.is_called(name));
+    page.set("nbt.suffixes", list(own.iter().map(|it| format!("\"{:02X}\"", it.suffix().0))));
+    page.list("names", others.into_iter().map(name_text));
+    page.list("group_names", of_kind(true).map(name_text));
+    page.guessed(machine.guess("group_names"));
+}
+
+fn lmhosts_line(line: &LmhostsMapping) -> String {
+    let words = [
+        Some(format!("{} {}", line.address, line.name.text())),
+        line.exact.then(|| format!("#{:02X}", line.name.suffix().0)),
+        line.keywords.preload.then(|| " #PRE".into()),
+        line.keywords.multihomed.then(|| " #MH".into()),
+        line.keywords.domain.map(|it| format!(" #DOM:{}", it.text())),
+        line.keywords.group.map(|it| format!(" #SG:{}", it.text())),
+    ];
+    text(String::from_iter(words.into_iter().flatten()))
+}
+
+impl ImportedHost {
+    pub(super) fn guess(&self, key: &str) -> Option<&'static str> {
+        self.guessed.get(key).copied()
+    }
+
+    fn is_called(&self, name: &NetbiosName) -> bool {
+        self.computer == Some(name.with_suffix(Suffix::WORKSTATION))
+    }
+
+    fn unique_names(&self) -> impl Iterator<Item = &NetbiosName> {
+        self.names.iter().filter(|(_, is_group)| !**is_group).map(|(name, _)| name)
+    }
+
+    fn user(&self) -> Option<NetbiosName> {
+        self.unique_names()
+            .find(|it| it.suffix() == Suffix::MESSENGER && !self.is_called(it))
+            .copied()
+    }
+
+    /// Why it needs a look before WINS goes.
+    fn oddities(&self) -> Vec<String> {
+        let is_usual = |it: &NetbiosName| {
+            it.suffix() == Suffix::MESSENGER
+                || it.suffix().is_of_domain()
+                || self.is_called(it) && Suffix::OF_COMPUTER.contains(&it.suffix())
+        };
+        let shown = |it: &NetbiosName| {
+            if self.is_called(it) { format!("<{:02X}>", it.suffix().0) } else { it.to_string() }
+        };
+        let more = some_of(self.unique_names().filter(|it| !is_usual(it)).map(shown));
+        let all = [
+            self.profile
+                .filter(|it| BEFORE_2000.contains(it))
+                .map(|it| format!("{it}, older than Windows 2000")),
+            self.computer
+                .filter(|it| !fits_dns(it.base()))
+                .map(|_| "the name cannot move to DNS".into()),
+            (self.options.node_type == Some(NodeType::P))
+                .then(|| "P-node: never broadcasts".into()),
+            (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),
+            self.is_proxy.then(|| "WINS proxy".into()),
+            (!self.more_addresses.is_empty()).then(|| "several adapters".into()),
+            (!more.is_empty()).then(|| format!("also registers {more}")),
+        ];
+        all.into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,135 @@
+//! A network as a scenario file that people can read.
+
+mod doubts;
+mod hosts;
+mod overview;
+mod page;
+mod plans;
+mod services;
+mod templates;
+
+use super::facts::Export;
+use super::model::{ImportedNetwork, joined};
+use crate::measure::figures::{so_many, some_of};
+use crate::scenario::document::quoted_key;
+use crate::wire::CodePage;
+use doubts::DoubtList;
+use hosts::{DomainIds, HostChapter, HostEntry};
+use page::{TomlPage, text};
+use plans::PlanTimes;
+
+/// Items of a list of doubts that the summary has.
+const TOLD_MAX: usize = 5;
+
+/// What an import comes to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ImportedScenario {
+    /// The scenario file.
+    pub toml: String,
+    /// For the terminal: its first screen, and the first of its doubts.
+    pub summary: String,
+}
+
+impl ImportedScenario {
+    /// The scenario of what all sources say; where they contradict each other, the earlier one is believed.
+    /// `notes` are further warnings, a sentence each. Names are written in the current code page.
+    pub fn of(exports: &[Export], notes: &[String]) -> ImportedScenario {
+        let network = ImportedNetwork::of(exports);
+        let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
+        let (entries, doubts) = (network.entries(&domains), network.doubt_lists(exports, notes));
+        let sources =
+            Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
+        let mut page = TomlPage::default();
+        let counts = [
+            (network.machines.len(), "machine"),
+            (network.subnets.len(), "subnet"),
+            (network.records.len(), "WINS record"),
+        ];
+        page.comment(&format!(
+            "{}; from {}.",
+            joined(counts.map(|(n, what)| so_many(n as u64, what))),
+            some_of(&sources)
+        ));
+        network.write_overview(&entries, &mut page);
+        page.comment("");
+        let lists = doubts.iter().map(|it| format!("{} ({})", it.title, it.count));
+        page.comment(&format!(
+            "Lines that no source proves say \"guessed\". At the end of the file: {}.",
+            joined(lists)
+        ));
+        let summary = summary(&page, &doubts);
+        network.write_ground(times, &domains, &mut page);
+        network.write_hosts(&entries, &mut page);
+        network.write_scopes(&mut page);
+        network.write_zones(&mut page);
+        network.write_demands(times, &mut page);
+        network.write_plans(times, &mut page);
+        for (title, items) in
+            doubts.iter().map(|it| (it.title, &it.items)).chain([("Sources", &sources)])
+        {
+            page.heading(title);
+            items.iter().for_each(|item| page.hanging("- ", item));
+        }
+        ImportedScenario { toml: page.0, summary }
+    }
+}
+
+fn summary(overview: &TomlPage, doubts: &[DoubtList]) -> String {
+    let mut page = TomlPage::default();
+    overview.0.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
+    for list in doubts.iter().filter(|it| it.is_urgent) {
+        page.line(format_args!("\n{}", list.title));
+        list.items.iter().take(TOLD_MAX).for_each(|item| page.line(format_args!("  {item}")));
+        if list.count > TOLD_MAX {
+            page.line(format_args!("  and {} more", list.count - TOLD_MAX));
+        }
+    }
+    page.0
+}
+
+impl ImportedNetwork {
+    fn write_ground(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlPage) {
+        page.set("\ntitle", text("what breaks when WINS goes"));
+        page.set("duration", text(times.end.exactly()));
+        if !self.demands.is_empty() {
+            page.set("impact.since", text(times.change.exactly()));
+        }
+        if CodePage::current() != CodePage::DEFAULT {
+            page.set("code_page", CodePage::current().number());
+        }
+        for (name, id) in domains {
+            page.set(&format!("domain.{}", quoted_key(id)), text(name.text()));
+        }
+        page.line("\n[subnet]");
+        for subnet in self.subnets.values() {
+            page.set(&subnet.id, text(subnet.prefix));
+            page.guessed(subnet.at.is_none().then_some("the mask"));
+        }
+        if self.subnets.len() > 1 {
+            page.line("\n[router.core]");
+            page.guessed(Some("one router joins all, without slow lines or firewalls"));
+            page.list("on", self.subnets.values().map(|it| text(&it.id)));
+            page.list("dhcp_relay", self.dhcp_servers().iter().map(|it| self.reference(it)));
+            for (subnet, ..) in self.scopes() {
+                subnet
+                    .router
+                    .iter()
+                    .for_each(|it| page.set(&format!("addresses.{}", subnet.id), text(it)));
+            }
+        }
+    }
+
+    fn write_hosts(&self, entries: &[HostEntry], page: &mut TomlPage) {
+        for chapter in entries.chunk_by(|a, b| a.chapter == b.chapter) {
+            page.heading(match chapter[0].chapter {
+                HostChapter::Servers => "Servers",
+                HostChapter::Odd => "Odd machines",
+                HostChapter::Others => "Other machines, site by site",
+            });
+            for entry in chapter {
+                self.write_entry(entry, page);
+                self.write_wins(entry.template.hosts[0], page);
+            }
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! The first screen: sites, servers, odd machines.
+
+use super::hosts::{HostChapter, HostEntry};
+use super::page::TomlPage;
+use crate::import::model::{ImportedNetwork, ImportedSubnet};
+use crate::measure::figures::{so_many, some_of};
+use crate::wire::Suffix;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// Rows of each of the three tables.
+const ROWS_MAX: usize = 7;
+
+impl ImportedNetwork {
+    pub(super) fn write_overview(&self, entries: &[HostEntry], page: &mut TomlPage) {
+        let mut sites = Vec::from_iter(self.subnets.values());
+        sites.sort_by_cached_key(|it| Reverse(self.machines_on(it.prefix).count()));
+        table(page, "Sites", sites.into_iter().map(|it| self.site_row(it)).collect());
+        let servers = entries.iter().filter(|it| it.chapter == HostChapter::Servers);
+        let dhcp = self.dhcp_servers();
+        table(
+            page,
+            "Servers",
+            servers.map(|it| self.server_row(it.template.hosts[0], &dhcp)).collect(),
+        );
+        let mut odd: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
+        for entry in entries {
+            entry
+                .oddities
+                .iter()
+                .for_each(|why| odd.entry(why).or_default().push(&entry.template.text));
+        }
+        let mut odd = Vec::from_iter(odd);
+        odd.sort_by_key(|(why, _)| why.contains('<'));
+        table(
+            page,
+            "Odd machines",
+            odd.into_iter().map(|(why, who)| [format!("{}: {why}", some_of(who))]).collect(),
+        );
+    }
+
+    fn ids(&self, all: impl IntoIterator<Item = Ipv4Addr>) -> String {
+        some_of(all.into_iter().map(|it| &self.machines[&it].id))
+    }
+
+    fn site_row(&self, subnet: &ImportedSubnet) -> [String; 3] {
+        let machines = || self.machines_on(subnet.prefix);
+        let servers = BTreeSet::from_iter(
+            machines().flat_map(|(address, _)| self.options_at(*address).wins).flatten(),
+        );
+        let mut says = so_many(machines().count() as u64, "machine");
+        let leased = machines().filter(|(_, it)| it.is_leased()).count();
+        says.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
+        says.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
+        [subnet.id.clone(), subnet.prefix.to_string(), says]
+    }
+
+    fn server_row(&self, address: Ipv4Addr, dhcp: &BTreeSet<Ipv4Addr>) -> [String; 3] {
+        let (machine, wins) = (&self.machines[&address], self.servers.get(&address));
+        let asks_wins = self.zones.values().any(|it| it.wins.is_some());
+        let roles = [
+            wins.map(|it| match it.pull_from.len() {
+                _ if it.is_silent => "WINS, never answered".into(),
+                0 => "WINS".into(),
+                _ => format!("WINS, pulls from {}", self.ids(it.pull_from.keys().copied())),
+            }),
+            wins.filter(|it| !it.statics.is_empty())
+                .map(|it| so_many(it.statics.len() as u64, "static record")),
+            dhcp.contains(&address).then(|| "DHCP".into()),
+            self.dns_servers
+                .contains(&address)
+                .then(|| if asks_wins { "DNS, which asks WINS" } else { "DNS" }.into()),
+            machine.controls().map(|domain| {
+                let is_primary =
+                    machine.names.contains_key(&domain.with_suffix(Suffix::DOMAIN_MASTER));
+                format!(
+                    "{}controller of {}",
+                    if is_primary { "primary " } else { "" },
+                    domain.text()
+                )
+            }),
+        ];
+        let address = machine.guess("address").map_or(address.to_string(), |_| "unknown".into());
+        [machine.id.clone(), address, Vec::from_iter(roles.into_iter().flatten()).join("; ")]
+    }
+}
+
+fn table<const N: usize>(page: &mut TomlPage, title: &str, rows: Vec<[String; N]>) {
+    let shown = &rows[..rows.len().min(ROWS_MAX)];
+    page.comment("");
+    page.comment(&match rows.len() {
+        0 => format!("{title}: none"),
+        1..=ROWS_MAX => title.into(),
+        all => format!("{title} ({ROWS_MAX} of {all} rows)"),
+    });
+    let width = |column: usize| shown.iter().map(|row| row[column].len()).max().unwrap_or(0);
+    for row in shown {
+        let lead = String::from_iter(
+            (0..N - 1).map(|column| format!("{:1$}  ", row[column], width(column))),
+        );
+        page.hanging(&format!("  {lead}"), &row[N - 1]);
+    }
+}

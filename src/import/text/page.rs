@@ -1,0 +1,100 @@
+//! TOML with comments, in lines that fit a screen.
+
+use crate::base::visible;
+use crate::scenario::document::quoted;
+use crate::wire::NetbiosName;
+use std::fmt::Display;
+use std::net::Ipv4Addr;
+
+pub const COLUMNS: usize = 110;
+
+/// The text so far.
+#[derive(Default)]
+pub struct TomlPage(pub String);
+
+impl TomlPage {
+    pub fn line(&mut self, line: impl Display) {
+        self.0 += line.to_string().trim_end();
+        self.0.push('\n');
+    }
+
+    /// A comment behind `lead`; further lines begin below its first word.
+    pub fn hanging(&mut self, lead: &str, text: &str) {
+        let text = text.replace(['\n', '\r', '\t'], " ");
+        self.flow(
+            &format!("# {lead}"),
+            &format!("# {:1$}", "", lead.len()),
+            visible(&text).split(' '),
+        );
+    }
+
+    pub fn comment(&mut self, text: &str) {
+        self.hanging("", text);
+    }
+
+    pub fn heading(&mut self, title: &str) {
+        self.line(format_args!("\n# ---- {title} ----"));
+    }
+
+    pub fn set(&mut self, key: &str, value: impl Display) {
+        self.line(format_args!("{key} = {value}"));
+    }
+
+    /// Marks the last line, if there is a reason; which may be empty.
+    pub fn guessed(&mut self, why: Option<&str>) {
+        if let Some(why) = why {
+            self.0.pop();
+            self.line(format_args!("  # guessed{}{why}", if why.is_empty() { "" } else { ": " }));
+        }
+    }
+
+    /// A list of values, unless it is empty. Tables stand one to a line.
+    pub fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
+        let items = Vec::from_iter(items);
+        let Some(first) = items.first() else { return };
+        let (short, has_tables) =
+            (format!("{key} = {}", list(items.iter())), first.starts_with('{'));
+        if short.len() <= COLUMNS && !(has_tables && items.len() > 1) {
+            return self.line(short);
+        }
+        self.set(key, "[");
+        for row in items.chunks(if has_tables { 1 } else { items.len() }) {
+            self.flow("    ", "    ", row.iter().map(|item| format!("{item},")));
+        }
+        self.line("]");
+    }
+
+    fn flow(&mut self, first: &str, further: &str, words: impl Iterator<Item = impl AsRef<str>>) {
+        let mut line = first.to_string();
+        for word in words {
+            if line.len() + word.as_ref().len() > COLUMNS && line.len() > further.len() {
+                self.line(std::mem::replace(&mut line, further.into()));
+            }
+            line += word.as_ref();
+            line.push(' ');
+        }
+        self.line(line);
+    }
+}
+
+pub fn text(value: impl Display) -> String {
+    quoted(&value.to_string())
+}
+
+pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
+    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(", "))
+}
+
+pub fn name_text(name: &NetbiosName) -> String {
+    text(format_args!("{}#{:02X}", name.text(), name.suffix().0))
+}
+
+pub fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {
+    if first == last { text(first) } else { text(format_args!("{first}..{last}")) }
+}
+
+/// Addresses in their order, neighbours as ranges.
+pub fn address_texts(all: &[Ipv4Addr]) -> impl Iterator<Item = String> {
+    all.chunk_by(|a, b| a.to_bits() + 1 == b.to_bits())
+        .map(|run| range_text((run[0], run[run.len() - 1])))
+}

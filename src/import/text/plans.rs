@@ -1,0 +1,253 @@
+//! What happens: the look-ups of every day, and the plans of retirement that this network allows.
+//!
+//! When replication has settled, look-ups run for an hour. Then a plan begins; one that has preparations
+//! stops the servers an hour later. Another hour shows what comes of it.
+
+use super::page::{TomlPage, name_text, text};
+use super::templates::templates;
+use crate::audit::fits_dns;
+use crate::base::SimDuration;
+use crate::import::model::{ImportedNetwork, ImportedSubnet};
+use crate::traffic::is_host_name;
+use crate::wire::ScopeId;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+const HOUR: SimDuration = SimDuration::from_hours(1);
+/// How long it takes to put another server in the place of one.
+const EXCHANGE: SimDuration = SimDuration::from_mins(5);
+/// Servers that get a plan of their own.
+const ONE_LESS_MAX: usize = 4;
+
+/// Times since the start of the run.
+#[derive(Copy, Clone)]
+pub struct PlanTimes {
+    pub work: SimDuration,
+    pub change: SimDuration,
+    pub end: SimDuration,
+}
+
+impl PlanTimes {
+    pub fn of(network: &ImportedNetwork) -> PlanTimes {
+        let work = network.settles_in();
+        PlanTimes { work, change: work + HOUR, end: work + HOUR * 3 }
+    }
+}
+
+fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
+    format!("{{ at = {}, {what} }}", text(at.exactly()))
+}
+
+fn plan(page: &mut TomlPage, name: &str, story: &str, steps: &[&[String]]) {
+    page.line("");
+    page.comment(story);
+    page.line(format_args!("[vary.plan.{name}]"));
+    page.list("step", steps.concat());
+}
+
+impl ImportedNetwork {
+    pub(super) fn write_demands(&self, times: PlanTimes, page: &mut TomlPage) {
+        for (n, demand) in (1..).zip(&self.demands) {
+            if n == 1 {
+                page.heading("Who asks for what");
+            }
+            page.line("");
+            page.comment(&match demand
+                .seen
+                .map(|(a, b)| [a, b].map(|it| SimDuration::from_secs(it.secs().max(1)).exactly()))
+            {
+                Some([least, most]) if least == most => format!("seen: each name once in {least}"),
+                Some([least, most]) => format!("seen: each name once in {least} to {most}"),
+                None => "guessed, all of it: put in the names that people and programs need".into(),
+            });
+            page.line(format_args!(
+                "[workload.{}-{n}.lookups]",
+                if demand.seen.is_some() { "seen" } else { "guessed" }
+            ));
+            page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
+            page.list("names", demand.names.iter().map(name_text));
+            let gap = SimDuration::from_millis(
+                (demand.every.secs() * 1000).div_ceil(demand.names.len() as u64),
+            );
+            page.set("every", text(gap.exactly()));
+            page.set("law", text("fixed"));
+            if demand.names.len() > 1 {
+                page.set("in_turn", true);
+            }
+            page.set("from", text(times.work.exactly()));
+            if demand.skips_dns {
+                page.set("by", text("netbios"));
+                page.guessed(Some("DNS was asked for other names, never for these"));
+            }
+        }
+    }
+
+    fn host_texts(&self, hosts: impl Iterator<Item = Ipv4Addr>) -> impl Iterator<Item = String> {
+        templates(self, hosts).into_iter().map(|it| text(it.text))
+    }
+
+    pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlPage) {
+        page.heading("Plans");
+        plan(page, "as-it-is", "Nothing changes.", &[]);
+        let live = Vec::from_iter(self.live_servers());
+        if live.is_empty() {
+            let hosts = self
+                .machines
+                .iter()
+                .filter(|(address, it)| it.has_netbios() && !self.servers.contains_key(address));
+            let off = self
+                .host_texts(hosts.map(|it| *it.0))
+                .map(|it| step(change, format_args!("netbios_off = {it}")));
+            return plan(
+                page,
+                "netbios-off",
+                "No WINS server is left to retire: NetBIOS itself goes.",
+                &[&Vec::from_iter(off)],
+            );
+        }
+        let stop = |at, servers: &[Ipv4Addr]| {
+            [step(at, format_args!("stop_wins = {}", self.references(servers)))]
+        };
+        plan(
+            page,
+            "switch-off",
+            "WINS stops everywhere at once; clients still ask it.",
+            &[&stop(change, &live)],
+        );
+        for server in live.iter().take(ONE_LESS_MAX).filter(|_| live.len() > 1) {
+            plan(
+                page,
+                &format!("without-{}", self.machines[server].id),
+                "One server less.",
+                &[&stop(change, &[*server])],
+            );
+        }
+        let (by_dhcp, into_dns, later) =
+            (self.option_44_steps(change), self.dns_steps(change), stop(change + HOUR, &live));
+        if !by_dhcp.is_empty() {
+            plan(
+                page,
+                "option-44-first",
+                "DHCP stops naming WINS; when all have renewed, the servers stop.",
+                &[&by_dhcp, &later],
+            );
+            self.write_short_leases(page);
+        }
+        if !into_dns.is_empty() {
+            plan(
+                page,
+                "dns-first",
+                "What is asked for goes into DNS; then the servers stop.",
+                &[&into_dns, &later],
+            );
+        }
+        let told = change + EXCHANGE;
+        let story = "DNS gets what it can take, WINS is taken out of zones, DHCP and every machine; then it stops.";
+        plan(
+            page,
+            "step-by-step",
+            story,
+            &[&into_dns, &self.option_44_steps(told), &self.by_hand_steps(told), &later],
+        );
+        self.write_short_leases(page);
+        let exchanges = (0..).zip(&live).flat_map(|(n, server)| {
+            let at = change + HOUR.min(EXCHANGE * 2 * n);
+            [(at, "stop_wins"), (at + EXCHANGE, "start_wins")]
+                .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
+        });
+        let story = "Other servers take over addresses and databases (`winstorm serve wins`): to clients, a restart.";
+        plan(page, "replacement", story, &[&Vec::from_iter(exchanges)]);
+    }
+
+    fn option_44_steps(&self, at: SimDuration) -> Vec<String> {
+        let naming =
+            self.scopes().filter(|(.., scope)| scope.options.wins.iter().any(|it| !it.is_empty()));
+        let take_out = |(subnet, server, _): (&ImportedSubnet, Ipv4Addr, _)| {
+            step(
+                at,
+                format_args!(
+                    "set_dhcp_options = {{ server = {}, subnet = {}, wins = [] }}",
+                    self.reference(&server),
+                    text(&subnet.id)
+                ),
+            )
+        };
+        naming.map(take_out).collect()
+    }
+
+    fn write_short_leases(&self, page: &mut TomlPage) {
+        let mut counts: BTreeMap<Ipv4Addr, u32> = BTreeMap::new();
+        for (_, server, _) in self.scopes() {
+            if counts.is_empty() {
+                page.comment("Leases are shortened beforehand; else wait for half of the longest.");
+            }
+            let n = counts.entry(server).and_modify(|n| *n += 1).or_insert(1);
+            page.set(
+                &text(format_args!(
+                    "host.{}.dhcp_server.scopes.{n}.lease",
+                    self.machines[&server].id
+                )),
+                text(HOUR.exactly()),
+            );
+        }
+    }
+
+    fn by_hand_steps(&self, at: SimDuration) -> Vec<String> {
+        let typed = self
+            .machines
+            .iter()
+            .filter(|(_, it)| it.has_netbios() && it.options.wins.iter().any(|it| !it.is_empty()));
+        let hosts = self.host_texts(typed.map(|it| *it.0)).map(|it| {
+            step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = [] }}"))
+        });
+        let zones = self.zones.iter().filter(|(_, it)| it.wins.is_some());
+        zones.filter_map(|(name, _)| self.zone_step(at, name, "wins = []")).chain(hosts).collect()
+    }
+
+    fn zone_step(&self, at: SimDuration, zone: &str, change: &str) -> Option<String> {
+        let server = self.reference(self.dns_servers.first()?);
+        Some(step(
+            at,
+            format_args!("set_zone = {{ server = {server}, zone = {}, {change} }}", text(zone)),
+        ))
+    }
+
+    /// A record for each name that is asked for and that some zone lacks: in GlobalNames if the server can have it.
+    fn dns_steps(&self, at: SimDuration) -> Vec<String> {
+        let mut wanted = BTreeMap::new();
+        for name in self
+            .demands
+            .iter()
+            .flat_map(|it| &it.names)
+            .filter(|it| is_host_name(it) && fits_dns(it.base()))
+        {
+            let key = (*name, ScopeId::none());
+            let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());
+            let address = self
+                .holders
+                .get(&key)
+                .map(|it| it.0)
+                .or(record.and_then(|it| it.addresses.first().copied()));
+            wanted.extend(
+                address.map(|it| (String::from_utf8_lossy(name.base()).to_lowercase(), it)),
+            );
+        }
+        let mut steps = Vec::new();
+        for (label, address) in
+            wanted.iter().filter(|(label, _)| !self.global_names.contains_key(*label))
+        {
+            let mut lacking = Vec::from_iter(
+                self.zones
+                    .iter()
+                    .filter(|(_, it)| !it.records.contains_key(label))
+                    .map(|it| it.0.as_str()),
+            );
+            if !lacking.is_empty() && self.can_have_global_names() {
+                lacking = vec!["GlobalNames"];
+            }
+            let record = format!("records.{label} = {}", text(address));
+            steps.extend(lacking.iter().filter_map(|zone| self.zone_step(at, zone, &record)));
+        }
+        steps
+    }
+}

@@ -1,0 +1,199 @@
+//! What servers run: WINS in their entries; the long lists of DHCP and DNS further down.
+
+use super::page::{TomlPage, address_texts, list, name_text, range_text, text};
+use super::templates::templates;
+use crate::base::SimDuration;
+use crate::import::facts::{RecordFact, ScopeFact, SettingValue};
+use crate::import::model::{
+    ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, runs, without,
+};
+use crate::scenario::document::quoted_key;
+use crate::wins::NameKind;
+use crate::wire::Suffix;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+/// Longer than any run.
+const FOR_EVER: SimDuration = SimDuration::from_days(999);
+/// Settings that mean nothing to a server without partners.
+const OF_PARTNERS: [&str; 2] = ["pull_retries", "persistent_associations"];
+
+impl ImportedNetwork {
+    pub(super) fn write_wins(&self, address: Ipv4Addr, page: &mut TomlPage) {
+        let (Some(server), machine) = (self.servers.get(&address), &self.machines[&address]) else {
+            return;
+        };
+        page.line(format_args!("[host.{}.wins]", machine.id));
+        page.guessed(machine.guess("wins"));
+        if server.is_silent {
+            page.set("starts_after", text(FOR_EVER.exactly()));
+            page.guessed(Some("it is dead, for it was asked and never answered"));
+        }
+        let is_plain = |other: &Ipv4Addr| {
+            [&server.pull_from, &server.push_to]
+                .iter()
+                .all(|it| it.get(other).is_some_and(BTreeMap::is_empty))
+        };
+        page.list(
+            "partners",
+            server.pull_from.keys().filter(|it| is_plain(it)).map(|it| self.reference(it)),
+        );
+        for (key, all) in [("pull_from", &server.pull_from), ("push_to", &server.push_to)] {
+            page.list(
+                key,
+                all.iter().filter(|(it, _)| !is_plain(it)).map(|(it, how)| self.partner(it, how)),
+            );
+        }
+        page.guessed(machine.guess("partners"));
+        let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
+        page.list("persona_non_grata", server.persona_non_grata.iter().map(text));
+        for (key, (_, value)) in
+            server.settings.iter().filter(|(key, _)| !(is_alone && OF_PARTNERS.contains(key)))
+        {
+            page.set(key, value);
+        }
+        if server.settings.is_empty() {
+            page.comment("guessed: the usual timers");
+        }
+        page.list("statics", statics(&server.statics));
+    }
+
+    fn partner(&self, address: &Ipv4Addr, how: &PartnerSettings) -> String {
+        let setting = |(key, value): (&&str, &SettingValue)| match (*key, value) {
+            ("at", SettingValue::Time(time)) => {
+                let seconds = time.secs();
+                format!(
+                    ", at = \"{:02}:{:02}:{:02}\"",
+                    seconds / 3600 % 24,
+                    seconds / 60 % 60,
+                    seconds % 60
+                )
+            }
+            _ => format!(", {key} = {value}"),
+        };
+        format!(
+            "{{ host = {}{} }}",
+            self.reference(address),
+            String::from_iter(how.iter().map(setting))
+        )
+    }
+
+    pub(super) fn write_scopes(&self, page: &mut TomlPage) {
+        for (n, (subnet, server, scope)) in self.scopes().enumerate() {
+            if n == 0 {
+                page.heading("DHCP; `reserve` keeps each machine at the address that it has today");
+            }
+            page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
+            self.write_scope(subnet, scope, page);
+        }
+    }
+
+    fn write_scope(&self, subnet: &ImportedSubnet, scope: &ScopeFact, page: &mut TomlPage) {
+        let leased = Vec::from_iter(
+            self.machines_on(subnet.prefix)
+                .filter(|(_, it)| it.is_leased())
+                .map(|(address, _)| *address),
+        );
+        let ends = [subnet.prefix.network(), subnet.prefix.broadcast()].map(|it| (it, it));
+        let mut pool = runs(
+            without(&scope.ranges, &ends).into_iter().chain(leased.iter().map(|&it| (it, it))),
+        );
+        if pool.is_empty() {
+            pool = without(&[(ends[0].0, ends[1].0)], &ends);
+        }
+        let (whole, options) = ((pool[0].0, pool[pool.len() - 1].1), &scope.options);
+        page.set("subnet", text(&subnet.id));
+        page.set("range", range_text(whole));
+        page.guessed(scope.ranges.is_empty().then_some(""));
+        page.list("exclude", without(&[whole], &pool).into_iter().map(range_text));
+        options
+            .lease
+            .iter()
+            .filter(|it| !it.is_zero())
+            .for_each(|it| page.set("lease", text(FOR_EVER.min(*it).exactly())));
+        page.list("wins", options.wins.iter().flatten().map(|it| self.reference(it)));
+        options.node_type.iter().for_each(|it| page.set("node_type", text(format_args!("{it:?}"))));
+        options.netbios_scope.iter().for_each(|it| page.set("netbios_scope", text(it.text())));
+        options.netbios.iter().for_each(|it| page.set("netbios", it));
+        page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
+        options.domain.iter().for_each(|it| page.set("domain", text(it)));
+        for template in templates(self, leased) {
+            page.list(
+                &format!("reserve.{}", quoted_key(&template.text)),
+                address_texts(&template.hosts),
+            );
+        }
+    }
+
+    pub(super) fn write_zones(&self, page: &mut TomlPage) {
+        let Some((home, others)) = self.dns_servers.split_first() else { return };
+        let path = |server| format!("host.{}.dns_server", self.machines[server].id);
+        page.heading("DNS");
+        for other in others {
+            page.line(format_args!("\n[{}]", path(other)));
+            page.set("forwarders", self.references([home]));
+            page.guessed(Some("all servers know the same"));
+        }
+        page.line(format_args!("\n[{}]", path(home)));
+        write_records("global_names", &self.global_names, page);
+        for (name, zone) in &self.zones {
+            page.line(format_args!("\n[[{}.zones]]", path(home)));
+            page.set("name", text(name));
+            page.set(
+                "dynamic_update",
+                "false  # true, if hosts that are missing below do register",
+            );
+            if let Some(wins) = &zone.wins {
+                page.set("wins", self.references(&wins.servers));
+                for (key, time) in [
+                    ("wins_timeout", wins.timeout.filter(|it| !it.is_zero())),
+                    ("wins_cache", wins.cache),
+                ] {
+                    time.iter().for_each(|it| page.set(key, text(FOR_EVER.min(*it).exactly())));
+                }
+            }
+            write_records("records", &zone.records, page);
+        }
+    }
+}
+
+fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut TomlPage) {
+    for (name, (_, data)) in records {
+        let key = format!("{key}.{}", quoted_key(name));
+        match data.first().filter(|_| data.len() == 1) {
+            Some(one) => page.set(&key, text(one)),
+            None => page.list(&key, data.iter().map(text)),
+        }
+    }
+}
+
+/// The three records of a machine are one mapping, as they were typed in.
+fn statics(records: &[RecordFact]) -> Vec<String> {
+    let alike = |it: &RecordFact| {
+        (it.name.with_suffix(Suffix::SERVER), it.scope.clone(), it.kind, it.addresses.clone())
+    };
+    let mut all = Vec::new();
+    for same in records.chunk_by(|a, b| alike(a) == alike(b)) {
+        let RecordFact { name, scope, kind, addresses, .. } = &same[0];
+        let mut rest = String::from(match kind {
+            NameKind::Unique => "",
+            NameKind::Group => ", kind = \"group\"",
+            NameKind::InternetGroup => ", kind = \"internet-group\"",
+            NameKind::Multihomed => ", kind = \"multihomed\"",
+        });
+        rest.extend((!scope.is_none()).then(|| format!(", scope = {}", text(scope.text()))));
+        rest.extend(
+            (*kind != NameKind::Group)
+                .then(|| format!(", addresses = {}", list(addresses.iter().map(text)))),
+        );
+        let is_whole = *kind != NameKind::Group
+            && same.iter().map(|it| it.name.suffix()).eq(Suffix::OF_COMPUTER);
+        let names = if is_whole {
+            vec![text(name.text())]
+        } else {
+            same.iter().map(|it| name_text(&it.name)).collect()
+        };
+        all.extend(names.iter().map(|name| format!("{{ name = {name}{rest} }}")));
+    }
+    all
+}

@@ -1,0 +1,86 @@
+//! Many machines in few words: `desk-{01..20,23}`, `{anna,bert,carl}`.
+
+use crate::import::model::ImportedNetwork;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+/// Letters between the braces: a template is also a cell in the table of the answer.
+const BRACED_MAX: usize = 48;
+/// Up to so many machines whose names have nothing in common stand each by itself.
+const SINGLES_MAX: usize = 3;
+
+pub struct HostTemplate {
+    pub text: String,
+    /// In the order in which it names them.
+    pub hosts: Vec<Ipv4Addr>,
+}
+
+/// Templates that name just these machines.
+pub fn templates(
+    network: &ImportedNetwork,
+    hosts: impl IntoIterator<Item = Ipv4Addr>,
+) -> Vec<HostTemplate> {
+    let mut by_stem: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for address in hosts {
+        let id = &network.machines[&address].id;
+        let (head, tail) =
+            id.split_at(id.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1));
+        let (stem, digits) =
+            head.split_at(head.trim_end_matches(|c: char| c.is_ascii_digit()).len());
+        by_stem.entry((stem, tail, digits.is_empty())).or_default().push((
+            digits.len(),
+            digits,
+            address,
+        ));
+    }
+    let (mut all, mut singles) = (Vec::new(), Vec::new());
+    for ((stem, tail, _), mut members) in by_stem {
+        if let [(_, digits, address)] = members[..] {
+            singles
+                .push(HostTemplate { text: format!("{stem}{digits}{tail}"), hosts: vec![address] });
+            continue;
+        }
+        members.sort_unstable();
+        let runs = members.chunk_by(|a, b| follows(a.1, b.1)).map(|run| HostTemplate {
+            text: if let [first, .., last] = run {
+                format!("{}..{}", first.1, last.1)
+            } else {
+                run[0].1.into()
+            },
+            hosts: run.iter().map(|it| it.2).collect(),
+        });
+        all.extend(braced(stem, runs, tail));
+    }
+    all.extend(if singles.len() > SINGLES_MAX {
+        braced("", singles.into_iter(), "")
+    } else {
+        singles
+    });
+    all
+}
+
+fn follows(digits: &str, next: &str) -> bool {
+    let number = digits.parse::<u32>().ok().and_then(|it| it.checked_add(1));
+    number.is_some_and(|number| format!("{number:0width$}", width = digits.len()) == next)
+}
+
+fn braced(stem: &str, parts: impl Iterator<Item = HostTemplate>, tail: &str) -> Vec<HostTemplate> {
+    let mut all: Vec<HostTemplate> = Vec::new();
+    for part in parts {
+        match all.last_mut().filter(|last| last.text.len() + part.text.len() < BRACED_MAX) {
+            Some(last) => {
+                last.text += &format!(",{}", part.text);
+                last.hosts.extend(part.hosts);
+            }
+            None => all.push(part),
+        }
+    }
+    for HostTemplate { text, hosts } in &mut all {
+        *text = if hosts.len() == 1 {
+            format!("{stem}{text}{tail}")
+        } else {
+            format!("{stem}{{{text}}}{tail}")
+        };
+    }
+    all
+}
