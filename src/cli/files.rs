@@ -2,12 +2,11 @@
 //! did not write.
 
 use super::exit::Exit;
-use crate::serve::{StoreFile, folder_of, journal_path, recording_begins};
+use crate::serve::{StoreFile, file_number, folder_of, journal_path, recording_begins};
 use crate::wins::{identify, is_database};
 use std::fs;
 use std::io::Read;
 use std::net::Ipv4Addr;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// Symbolic links followed to a file that is still to be made; as many as Linux follows.
@@ -37,8 +36,8 @@ impl Named {
 enum PathEnd {
     /// Device and number: links of both kinds lead to the same ones.
     There(u64, u64),
-    /// Nothing yet: the folder, and the name in it.
-    New(PathBuf),
+    /// Nothing yet, or files have no numbers: the folder, and the name in it.
+    Name(PathBuf),
 }
 
 /// Refuses two files that are one, unless the command only reads it.
@@ -75,14 +74,18 @@ fn place(path: &Path) -> Option<PathEnd> {
     for _ in 0..LINKS_MAX {
         if let Ok(found) = fs::metadata(&path) {
             let is_kept = found.is_file() || found.is_dir();
-            return is_kept.then(|| PathEnd::There(found.dev(), found.ino()));
+            return match file_number(&found) {
+                _ if !is_kept => None,
+                Some((device, number)) => Some(PathEnd::There(device, number)),
+                None => fs::canonicalize(path).ok().map(PathEnd::Name),
+            };
         }
         let Ok(target) = fs::read_link(&path) else { break };
         path = folder_of(&path).join(target);
     }
     let folder =
         fs::canonicalize(folder_of(&path)).unwrap_or_else(|_| folder_of(&path).to_path_buf());
-    Some(PathEnd::New(folder.join(path.file_name()?)))
+    Some(PathEnd::Name(folder.join(path.file_name()?)))
 }
 
 /// Refuses a database to be made where a file is, or where the journal of another one was left behind.

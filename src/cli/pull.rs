@@ -1,27 +1,21 @@
 //! `winstorm pull`: a WINS server's owner-version map and records, read by replication.
 
 use super::asking::{ReplyFormat, local_end, parse_from, unanswered};
-use super::exit::{Exit, fault, print, print_json};
+use super::exit::{Exit, print, print_json};
 use super::files::new_database;
-use crate::base::{Outbox, SimDuration};
+use crate::base::SimDuration;
 use crate::scenario::parse_interval;
 use crate::serve::ask::node_letter;
 use crate::serve::partner::{Pulling, RECORDS_MAX, pull};
-use crate::serve::time_of_day;
-use crate::wins::replication::from_wire;
-use crate::wins::{Owner, StoreOp, VersionId, WinsProfile, WinsStore, WinsVersion};
+use crate::serve::{DatabaseCopy, copy_database};
+use crate::wins::{WinsProfile, WinsVersion};
 use crate::wire::CodePage;
 use crate::wire::replication::{self, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState};
 use clap::Args;
-use redb::backends::FileBackend;
 use serde_json::{Value, json};
 use std::fmt::Write;
-use std::fs::{self, OpenOptions};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
-
-/// Changes between two commits of the store.
-const COMMIT_EVERY: usize = 20_000;
 
 #[derive(Args, Debug)]
 #[command(
@@ -190,57 +184,12 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
 /// Writes map and records into a new database. What cannot be completed is taken away again.
 fn keep(pulling: Pulling, path: &Path, format: ReplyFormat) -> Result<Exit, Exit> {
     new_database(path)?;
-    let created = OpenOptions::new().read(true).write(true).create_new(true).open(path);
-    let file = created.map_err(|error| match error.kind() {
-        std::io::ErrorKind::AlreadyExists => {
-            mistake!("{} exists already: give the name of a new file", path.display())
-        }
-        _ => fault(&format_args!("cannot create {}: {error}", path.display())),
-    })?;
-    let kept = FileBackend::new(file)
-        .map_err(|error| fault(&format_args!("cannot use {}: {error}", path.display())))
-        .and_then(|backend| keep_in(pulling, backend, path));
-    let (map, count) = kept.inspect_err(|_| drop(fs::remove_file(path)))?;
+    let profile = WinsProfile::new(WinsVersion::W2k3, 0);
+    let DatabaseCopy { map, records: count, .. } =
+        copy_database(pulling, path, &profile).map_err(unanswered)?;
     let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
     let mut object = pulled_json(pulling.server, &map, count.into());
     object["store"] = json!(path.display().to_string());
     format.print(&text, &object)?;
     Ok(Exit::Success)
-}
-
-fn keep_in(
-    pulling: Pulling,
-    backend: FileBackend,
-    path: &Path,
-) -> Result<(Vec<OwnerRecord>, u64), Exit> {
-    let bad = |error: &dyn std::fmt::Display| format!("cannot write {}: {error}", path.display());
-    let mut store = WinsStore::open(backend).map_err(|error| fault(&bad(&error)))?;
-    let profile = WinsProfile::new(WinsVersion::W2k3, 0);
-    let wall = time_of_day();
-    let mut out = Outbox::default();
-    let mut count = 0;
-    let mut sink = |owner, records: Vec<ReplicaRecord>| {
-        for record in &records {
-            let Some(record) = from_wire(record, Owner(owner), &profile, wall) else { continue };
-            out.clear();
-            let bytes = out.write(|bytes| record.encode(bytes));
-            store.apply(&StoreOp::Put { record: bytes }, &out);
-            count += 1;
-            if store.pending() >= COMMIT_EVERY {
-                store.commit().map_err(|error| bad(&error))?;
-            }
-        }
-        Ok(())
-    };
-    let map = pull(pulling, &mut sink).map_err(unanswered)?;
-    for record in &map {
-        let (owner, version) = (Owner(record.owner), VersionId(record.version_max));
-        store.apply(&StoreOp::OwnerMaximum { owner, version }, &out);
-        // A server that takes the place of the one pulled from must not give a version out again.
-        if record.owner == *pulling.server.ip() {
-            store.apply(&StoreOp::ReserveVersions { upto: version }, &out);
-        }
-    }
-    store.commit().map_err(|error| fault(&bad(&error)))?;
-    Ok((map, count))
 }

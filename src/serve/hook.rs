@@ -9,12 +9,12 @@
 //! often shell scripts. One program runs at a time, in the order of the changes, on a thread of its own;
 //! the server never waits for it. What no longer fits into the queue is counted and lost.
 
+use super::platform::is_executable;
 use crate::base::WallTime;
 use crate::nameserver::Turned;
 use crate::wins::{NameRecord, RecordState};
 use crate::wire::NetbiosName;
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -54,7 +54,7 @@ impl Hook {
             return Err(io::Error::new(io::ErrorKind::NotFound, "no such program"));
         }
         let program = program.canonicalize()?;
-        if program.metadata()?.permissions().mode() & 0o111 == 0 {
+        if !is_executable(&program.metadata()?) {
             let why = "it is no program: nobody may run it (chmod +x)";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }

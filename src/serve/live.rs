@@ -18,9 +18,10 @@ use super::opening::{
 use super::options::{LiveOptions, ServeError};
 use super::outside::LiveEffects;
 use super::record::Recorder;
+use super::scrape::MetricsPort;
 use super::settings::Settings;
-use super::sockets;
 use super::streams::StreamTable;
+use super::{metrics, sockets, takeover};
 use crate::base::{Now, SimDuration, SimTime};
 use crate::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
 use crate::wins::{About, VERSION_RESERVE, WinsEvent, WinsServer};
@@ -36,7 +37,8 @@ pub(super) const NAMES: Token = Token(0);
 pub(super) const REPLICATION: Token = Token(1);
 const DISK: Token = Token(2);
 pub(super) const SIGNALS: Token = Token(3);
-const FIRST_STREAM: usize = 4;
+const METRICS: Token = Token(4);
+const FIRST_STREAM: usize = 5;
 
 /// Datagrams taken in one turn before the disk and the streams have theirs.
 const BATCH: usize = 128;
@@ -59,6 +61,8 @@ pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
     if options.backup.is_none() {
         options.settings.backup_every_ns = None;
     }
+    let Settings { listen, partners, .. } = &mut options.settings;
+    partners.extend(options.take_over.filter(|old| old != listen && !partners.contains(old)));
     let mut live = Live::start(&options)?;
     let outcome = live.run();
     live.finish(outcome)
@@ -71,6 +75,7 @@ struct Live {
     clock: RealClock,
     poll: Poll,
     listener: TcpListener,
+    metrics: Option<MetricsPort>,
     asked: Signalled,
     gate: FloodGate,
     flood_log: Limited,
@@ -99,16 +104,20 @@ impl Live {
         settings.code_page.make_current();
         let config = settings.config().map_err(ServeError::Settings)?;
         let statics = read_statics(&options.statics)?;
-        let [names, partners] = [settings.name_port, settings.replication_port]
-            .map(|port| SocketAddrV4::new(settings.listen, port));
-        let mut socket = sockets::name_socket(names).map_err(ServeError::Socket)?;
-        let mut listener = sockets::replication_socket(partners).map_err(ServeError::Socket)?;
         let hook = options.on_change.as_deref().map(Hook::start).transpose().map_err(|error| {
             ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
         })?;
         if let Some(backup) = &options.backup {
             try_backup_place(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
         }
+        // After the checks: a mistake must not first show when the old server is gone.
+        if let Some(old) = options.take_over {
+            takeover::prepare(old, options, &config.profile)?;
+        }
+        let [names, partners] = [settings.name_port, settings.replication_port]
+            .map(|port| SocketAddrV4::new(settings.listen, port));
+        let mut socket = sockets::name_socket(names).map_err(ServeError::Socket)?;
+        let mut listener = sockets::replication_socket(partners).map_err(ServeError::Socket)?;
         let (store, recorder) = open_store(options, &config)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
@@ -120,6 +129,8 @@ impl Live {
             .map_err(machine("the machine gives no event queue"))?;
         let registry = poll.registry().try_clone().map_err(machine("no event queue"))?;
         let waker = Waker::new(poll.registry(), DISK).map_err(machine("no event queue"))?;
+        let metrics =
+            options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
         let committer = Committer::start(store, Arc::new(waker))
             .map_err(machine("no thread for the database"))?;
         let mut clock = RealClock::start();
@@ -148,6 +159,7 @@ impl Live {
             clock,
             poll,
             listener,
+            metrics,
             asked,
             gate: FloodGate::new(limit.unwrap_or(super::flood::RATE), limit.is_some()),
             flood_log: Limited::default(),
@@ -245,7 +257,8 @@ impl Live {
                     NAMES => self.more_datagrams = true,
                     REPLICATION => self.more_connections = true,
                     DISK => {}
-                    SIGNALS => self.asked.clear(),
+                    SIGNALS => self.asked.waker.clear(),
+                    METRICS => self.answer_scrapes(),
                     token => {
                         let Some(slot) = self.outside.streams.slot_of(token) else { continue };
                         if event.is_writable() {
@@ -417,6 +430,12 @@ impl Live {
             self.recording_failed = Some(ServeError::Record(path.clone(), same));
             tracing::error!("--record {}: {error}; the recording ends here", path.display());
         }
+    }
+
+    fn answer_scrapes(&mut self) {
+        let (Some(port), Some(wins)) = (&mut self.metrics, self.host.wins()) else { return };
+        let LiveEffects { counters, now, .. } = &self.outside;
+        port.turn(self.poll.registry(), || metrics::exposition(counters, wins, now.time));
     }
 
     fn show_counters(&self) {

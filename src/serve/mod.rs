@@ -20,6 +20,9 @@
 //! | `survey` | asks a network for its browsers and their lists |
 //! | `interfaces`, `sessions` | what those two share: this machine's subnets, streams of port 139 |
 //! | `counters`, `log` | what is counted and logged |
+//! | `metrics`, `scrape` | the same for Prometheus, and its port |
+//! | `copy`, `takeover` | another server's database in a file, and a start from it |
+//! | `platform` | where Unix and Windows differ |
 //!
 //! Only here and in `cli` are sockets, threads, clocks and files touched. Promised: an answer of a strict
 //! server leaves after its record is durable; after SIGTERM everything is; no input stops the loop.
@@ -28,6 +31,7 @@ pub mod ask;
 mod browser;
 mod clock;
 mod commit;
+mod copy;
 mod counters;
 mod flood;
 mod hook;
@@ -35,27 +39,33 @@ mod input;
 mod interfaces;
 mod live;
 mod log;
+mod metrics;
 mod opening;
 mod options;
 mod outside;
 pub mod partner;
+mod platform;
 mod record;
 mod replay;
 mod restore;
+mod scrape;
 mod sessions;
 mod settings;
 mod sockets;
 mod store_file;
 mod streams;
 pub mod survey;
+mod takeover;
 mod tap;
 
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
+pub use copy::{DatabaseCopy, copy_database};
 pub use input::{HostInput, feed, served_host};
 pub use live::serve;
 pub use log::{LogFormat, start as start_log};
 pub use options::{LiveOptions, ServeError};
+pub use platform::file_number;
 pub use record::{Recording, RecordingError, recording_begins};
 pub use replay::{ReplayDifference, ReplayVerdict, Replayed, replay, replay_tapped};
 pub use restore::restore;

@@ -2,6 +2,7 @@
 
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
+use super::platform::SignalWaker;
 use super::record::Recorder;
 use super::restore::{restore, sync_names};
 use super::store_file::{StoreFile, journal_path};
@@ -11,10 +12,10 @@ use crate::wins::{
     imported, lmhosts_remarks, parse_lmhosts,
 };
 use crate::wire::ScopeId;
-use mio::net::{TcpListener, UdpSocket, UnixStream};
-use mio::{Interest, Poll};
-use signal_hook::consts::{SIGINT, SIGTERM, SIGUSR1};
-use std::io::{self, Read};
+use mio::net::{TcpListener, UdpSocket};
+use mio::{Interest, Poll, Registry, Token};
+use signal_hook::consts::{SIGINT, SIGTERM};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -27,30 +28,20 @@ const SKIPS_SHOWN: usize = 20;
 pub(super) struct Signalled {
     pub(super) stop: Arc<AtomicBool>,
     pub(super) counters: Arc<AtomicBool>,
-    pub(super) wakes: UnixStream,
+    pub(super) waker: SignalWaker,
 }
 
 impl Signalled {
     /// Catches SIGINT, SIGTERM and SIGUSR1. A second SIGINT ends the program at once.
-    pub(super) fn new() -> io::Result<Signalled> {
-        let (wakes, sender) = std::os::unix::net::UnixStream::pair()?;
-        wakes.set_nonblocking(true)?;
+    pub(super) fn new(registry: &Registry, token: Token) -> io::Result<Signalled> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(AtomicBool::new(false));
         signal_hook::flag::register_conditional_shutdown(SIGINT, 4, stop.clone())?;
         for signal in [SIGINT, SIGTERM] {
             signal_hook::flag::register(signal, stop.clone())?;
         }
-        signal_hook::flag::register(SIGUSR1, counters.clone())?;
-        for signal in [SIGINT, SIGTERM, SIGUSR1] {
-            signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
-        }
-        Ok(Signalled { stop, counters, wakes: UnixStream::from_std(wakes) })
-    }
-
-    pub(super) fn clear(&mut self) {
-        let mut bytes = [0; 64];
-        while self.wakes.read(&mut bytes).is_ok_and(|count| count > 0) {}
+        let waker = SignalWaker::new(registry, token, counters.clone())?;
+        Ok(Signalled { stop, counters, waker })
     }
 }
 
@@ -133,11 +124,10 @@ pub(super) fn wait_for(
     replication: &mut TcpListener,
 ) -> io::Result<(Poll, Signalled)> {
     let poll = Poll::new()?;
-    let mut asked = Signalled::new()?;
     let registry = poll.registry();
     registry.register(names, NAMES, Interest::READABLE)?;
     registry.register(replication, REPLICATION, Interest::READABLE)?;
-    registry.register(&mut asked.wakes, SIGNALS, Interest::READABLE)?;
+    let asked = Signalled::new(registry, SIGNALS)?;
     Ok((poll, asked))
 }
 

@@ -1,5 +1,6 @@
 //! What a live server is started with, and why it may not start.
 
+use super::ask::AskError;
 use super::flood::RATE;
 use super::log::LogFormat;
 use super::settings::Settings;
@@ -8,6 +9,7 @@ use crate::scenario::parse_duration;
 use crate::wins::StoreError;
 use clap::Args;
 use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use thiserror::Error;
 
@@ -21,6 +23,10 @@ pub struct LiveOptions {
     /// The database's file; made if there is none.
     #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
+    /// Start from this server's database, by a pull. If --listen is its address: wait until this machine has
+    /// it, then go on as the same owner. If not: be its partner.
+    #[arg(long, value_name = "IP", conflicts_with = "salvage", display_order = 5)]
+    pub take_over: Option<Ipv4Addr>,
     /// An LMHOSTS file with static mappings; may be given several times.
     #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
     pub statics: Vec<PathBuf>,
@@ -52,6 +58,9 @@ pub struct LiveOptions {
     /// Show counters this often; SIGUSR1 shows them at once.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub counters_every: Option<SimDuration>,
+    /// Answer Prometheus at /metrics of this address and port, such as 127.0.0.1:9137.
+    #[arg(long, value_name = "IP:PORT", conflicts_with = "salvage")]
+    pub metrics: Option<SocketAddr>,
 }
 
 fn flood_help() -> String {
@@ -76,6 +85,9 @@ pub enum ServeError {
     /// The database.
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),
+    /// The old server's database cannot be had.
+    #[error("--take-over {0}: there is no copy yet, and the old server must answer for one: {1}")]
+    TakeOver(Ipv4Addr, AskError),
     /// The program to be run for changes.
     #[error("--on-change {file}: {error}", file = .0.display(), error = .1)]
     Hook(PathBuf, io::Error),
@@ -108,6 +120,7 @@ impl ServeError {
     pub fn is_mistake(&self) -> bool {
         match self {
             ServeError::Settings(_) | ServeError::Statics(..) => true,
+            ServeError::TakeOver(_, error) => matches!(error, AskError::Local(_)),
             ServeError::Store(_, error) => error.is_foreign(),
             _ => false,
         }

@@ -1,8 +1,9 @@
 //! A backup in the place of a damaged database (Q167806).
 
+use super::platform::sync_folder;
 use super::store_file::{StoreFile, beside, folder_of, journal_path};
 use crate::wins::{self, StoreError, StoreOptions};
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -62,5 +63,5 @@ fn free_name(store: &Path) -> PathBuf {
 /// # Errors
 /// The folder cannot be synced.
 pub fn sync_names(file: &Path) -> io::Result<()> {
-    File::open(folder_of(file))?.sync_all()
+    sync_folder(folder_of(file))
 }

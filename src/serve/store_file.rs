@@ -1,13 +1,13 @@
 //! The database's file and its journal, locked for as long as they are open: two servers on one store would
 //! ruin it.
 
+use super::platform::{EMPTY_FILE, read_exact_at, write_all_at};
 use crate::base::Digest;
 use crate::wins::StoreError;
 use redb::StorageBackend;
 use std::ffi::OsString;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -74,7 +74,7 @@ impl StoreFile {
     pub fn read_or_empty(path: &Path) -> io::Result<StoreFile> {
         match StoreFile::read_only(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                StoreFile::read_only(Path::new("/dev/null"))
+                StoreFile::read_only(Path::new(EMPTY_FILE))
             }
             opened => opened,
         }
@@ -150,7 +150,7 @@ impl StorageBackend for StoreFile {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.file.read_exact_at(out, offset)
+        read_exact_at(&self.file, out, offset)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
@@ -162,6 +162,6 @@ impl StorageBackend for StoreFile {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.file.write_all_at(data, offset)
+        write_all_at(&self.file, data, offset)
     }
 }

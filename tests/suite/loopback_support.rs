@@ -116,7 +116,14 @@ impl Server {
     /// Starts a server and waits until it serves.
     pub fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
-        let arguments = Server::arguments(address, &folder.store(), &options);
+        let mut server = Server::spawn(address, folder, &options);
+        server.says("serving as");
+        server
+    }
+
+    /// Starts a server and does not wait.
+    pub fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+        let arguments = Server::arguments(address, &folder.store(), options);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         let mut command = program(&arguments);
         let mut child = command
@@ -132,13 +139,16 @@ impl Server {
                 lines.lock().expect("nobody panics").push(line);
             }
         });
-        let mut server = Server { address, child, log };
-        wait_for("the server", || {
-            let ended = server.child.try_wait().expect("a child").is_some();
-            assert!(!ended, "it ended: {:?}", server.log());
-            server.log().iter().any(|line| line.contains("serving as"))
+        Server { address, child, log }
+    }
+
+    /// Waits until its log has these words.
+    pub fn says(&mut self, words: &str) {
+        wait_for(words, || {
+            let ended = self.child.try_wait().expect("a child").is_some();
+            assert!(!ended, "it ended: {:?}", self.log());
+            self.log().iter().any(|line| line.contains(words))
         });
-        server
     }
 
     pub fn names(&self) -> SocketAddrV4 {

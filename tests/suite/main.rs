@@ -76,6 +76,7 @@ mod store_files;
 mod stories;
 mod swarms;
 mod sweep;
+mod takeover;
 mod telling;
 mod tidy;
 mod traces;

@@ -97,6 +97,7 @@ const BANNED: [Ban; 12] = [
             ("explore/pool.rs", "the runs of a sweep, each on one thread"),
             ("serve/commit.rs", "the database is written beside the loop"),
             ("serve/hook.rs", "programs run beside the loop"),
+            ("serve/takeover.rs", "sleeps until the address comes"),
         ],
     },
     Ban {
@@ -116,7 +117,8 @@ const BANNED: [Ban; 12] = [
             ("cli/chart.rs", "reads the folders of sweeps"),
             ("cli/files.rs", "where the paths of a command lead"),
             ("cli/traffic.rs", "reads captures"),
-            ("cli/pull.rs", "makes the store it writes"),
+            ("serve/copy.rs", "moves a copy to its place"),
+            ("serve/platform.rs", "files of each system"),
             ("serve/opening.rs", "reads static mappings"),
             ("serve/sockets.rs", "reads the system's list of sockets"),
             ("serve/commit.rs", "moves a backup to its place"),
@@ -154,7 +156,11 @@ const BANNED: [Ban; 12] = [
     Ban {
         word: "TcpStream",
         why: "the simulator has no sockets",
-        allowed: &[("serve/sockets.rs", "opens it"), ("serve/streams.rs", "keeps them")],
+        allowed: &[
+            ("serve/sockets.rs", "opens it"),
+            ("serve/streams.rs", "keeps them"),
+            ("serve/scrape.rs", "of Prometheus"),
+        ],
     },
     Ban {
         word: "TcpListener",
@@ -162,6 +168,7 @@ const BANNED: [Ban; 12] = [
         allowed: &[
             ("serve/sockets.rs", "opens it"),
             ("serve/streams.rs", "accepts from it"),
+            ("serve/scrape.rs", "for Prometheus"),
             ("serve/browser/mod.rs", "waits for it"),
             ("serve/live.rs", "waits for it"),
             ("serve/opening.rs", "waits for it"),
@@ -490,6 +497,42 @@ fn no_two_types_have_one_name() {
     assert!(nodes.all(|file| file.starts_with("cluster/")), "a node is a member of a cluster");
     homes.retain(|_, files| files.len() > 1);
     assert!(homes.is_empty(), "name each for what it is: {homes:#?}");
+}
+
+/// Who retires WINS sits at a Windows machine, and there is one program for all commands.
+#[test]
+fn what_only_unix_has_stands_under_cfg_unix_beside_another_way() {
+    const NAMES: [&str; 9] = [
+        "::unix",
+        "os::fd",
+        "os::linux",
+        "libc::",
+        "UnixStream",
+        "low_level::pipe",
+        "SIGUSR",
+        "SIGHUP",
+        "SIGPIPE",
+    ];
+    const PATHS: [&str; 6] = ["\"/dev/", "\"/proc/", "\"/sys/", "\"/tmp", "\"/etc/", "\"/bin/"];
+    let (mut complaints, mut guarded) = (Vec::new(), 0);
+    for (file, text) in sources("src") {
+        let has_other_way = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(unix))]");
+        // Of `serve` alone, and they do without the file.
+        let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str());
+        let mut is_guarded = false;
+        for line in text.lines() {
+            is_guarded |= has_other_way && line == "#[cfg(unix)]";
+            let is_unix = NAMES.iter().any(|it| line.contains(it) && code(line).contains(it))
+                || !may_try && PATHS.iter().any(|it| line.contains(it));
+            guarded += usize::from(is_unix && is_guarded);
+            if is_unix && !is_guarded {
+                complaints.push(format!("{file}: {}: see serve/platform.rs", line.trim()));
+            }
+            is_guarded &= line.starts_with(' ') || !line.ends_with(['}', ';']);
+        }
+    }
+    assert!(guarded > 5, "the check reads nothing");
+    fail_if_any(&complaints);
 }
 
 #[test]

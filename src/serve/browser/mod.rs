@@ -100,15 +100,15 @@ fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
 
 impl LiveBrowser<'_> {
     fn run(&mut self, mut poll: Poll) -> io::Result<()> {
-        let (mut signals, mut clock) = (Signalled::new()?, RealClock::start());
-        poll.registry().register(&mut signals.wakes, PORTS, Interest::READABLE)?;
+        let (mut signals, mut clock) =
+            (Signalled::new(poll.registry(), PORTS)?, RealClock::start());
         poll.registry().register(&mut self.listener, PORTS, Interest::READABLE)?;
         self.names.tell_netbt(NbtInput::Boot, clock.now(), &mut self.effects);
         self.tell(BrowserInput::Boot, clock.now());
         let (mut events, mut is_stopping) = (Events::with_capacity(256), false);
         loop {
             let now = clock.now();
-            signals.clear();
+            signals.waker.clear();
             if signals.stop.load(Ordering::Relaxed) && !std::mem::replace(&mut is_stopping, true) {
                 self.tell(BrowserInput::ShutDown, now);
                 self.names.tell_netbt(NbtInput::ShutDown, now, &mut self.effects);

@@ -6,7 +6,7 @@
 
 use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
-use crate::base::{Now, WallTime};
+use crate::base::WallTime;
 use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
 use crate::wins::io::{About, Observation, WinsEvent};
 use crate::wins::members::{MEMBERS_MAX, Members};
@@ -192,16 +192,16 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
 }
 
 /// A record of ours that comes back from a partner ages as one that was registered now.
-pub(super) fn as_own(mut record: NameRecord, core: &Core, now: Now) -> NameRecord {
+pub fn as_own(mut record: NameRecord, profile: &WinsProfile, wall: WallTime) -> NameRecord {
     let life = match record.state {
-        RecordState::Active => core.profile.renewal_interval,
-        RecordState::Released => core.profile.extinction_interval,
-        RecordState::Tombstone => core.profile.extinction_timeout,
+        RecordState::Active => profile.renewal_interval,
+        RecordState::Released => profile.extinction_interval,
+        RecordState::Tombstone => profile.extinction_timeout,
     };
     if !record.is_static() {
-        record.stamp = now.wall + life;
-        for member in record.members.as_mut_slice().iter_mut().filter(|m| m.owner == core.own) {
-            member.stamp = now.wall + life;
+        record.stamp = wall + life;
+        for member in record.members.as_mut_slice().iter_mut().filter(|m| m.owner == record.owner) {
+            member.stamp = wall + life;
         }
     }
     record

@@ -129,7 +129,7 @@ impl Replication {
         for wire in records {
             let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
             let key = (record.name, record.scope.clone());
-            let record = as_own(record, ctx.core, ctx.now);
+            let record = as_own(record, &ctx.core.profile, ctx.now.wall);
             match ctx.core.names.get(&key.0, &key.1) {
                 None => {
                     ctx.core.put(record, ctx.out);

@@ -1,0 +1,96 @@
+//! Another server's database, pulled into a file of ours.
+
+use super::ask::AskError;
+use super::clock::time_of_day;
+use super::partner::{Pulling, pull};
+use super::restore::sync_names;
+use super::store_file::{StoreFile, beside};
+use crate::base::Outbox;
+use crate::wins::replication::from_wire;
+use crate::wins::{NameRecord, Owner, StoreOp, VERSION_JUMP, VersionId, WinsProfile, WinsStore};
+use crate::wire::replication::{OwnerRecord, ReplicaRecord};
+use redb::StorageBackend;
+use std::fmt::Display;
+use std::fs;
+use std::path::Path;
+
+/// Changes between two commits of the store.
+const COMMIT_EVERY: usize = 20_000;
+
+/// What a copy holds.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DatabaseCopy {
+    /// The server's owner-version map.
+    pub map: Vec<OwnerRecord>,
+    /// All records, tombstones too.
+    pub records: u64,
+    /// The static ones among them.
+    pub statics: u64,
+}
+
+/// Pulls map and records into a database that no server has claimed, as replicas under `profile`. It takes
+/// the place of `path` once it is whole and durable: however this ends, no half copy is there.
+///
+/// # Errors
+/// The pull fails, or the file cannot be written.
+pub fn copy_database(
+    pulling: Pulling,
+    path: &Path,
+    profile: &WinsProfile,
+) -> Result<DatabaseCopy, AskError> {
+    let part = beside(path, ".pulling");
+    let file = StoreFile::open(&part)
+        .map_err(|error| AskError::Failed(format!("cannot create {}: {error}", path.display())))?;
+    let copied = fill(pulling, file.clone(), path, profile).and_then(|copy| {
+        let moved = fs::rename(&part, path).and_then(|()| sync_names(path));
+        moved.map(|()| copy).map_err(|error| unwritable(path, error))
+    });
+    copied.inspect_err(|_| drop(fs::remove_file(&part)))
+}
+
+fn fill(
+    pulling: Pulling,
+    file: StoreFile,
+    path: &Path,
+    profile: &WinsProfile,
+) -> Result<DatabaseCopy, AskError> {
+    file.set_len(0).map_err(|error| unwritable(path, error))?;
+    let mut store = WinsStore::open(file).map_err(|error| unwritable(path, error))?;
+    let (wall, mut records, mut statics) = (time_of_day(), 0, 0);
+    let map = pull(pulling, &mut |owner, pulled: Vec<ReplicaRecord>| {
+        for record in pulled.iter().filter_map(|it| from_wire(it, Owner(owner), profile, wall)) {
+            put(&mut store, &record);
+            records += 1;
+            statics += u64::from(record.is_static());
+            if store.pending() >= COMMIT_EVERY {
+                store.commit().map_err(|error| unwritable(path, error).to_string())?;
+            }
+        }
+        Ok(())
+    })?;
+    // The maximum of an owner that was left out would keep its records from ever being pulled.
+    for known in map.iter().filter(|it| pulling.owner.is_none_or(|only| only == it.owner)) {
+        let (owner, version) = (Owner(known.owner), VersionId(known.version_max));
+        store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
+    }
+    let own = map.iter().find(|it| it.owner == *pulling.server.ip());
+    reserve_above(&mut store, VersionId(own.map_or(0, |it| it.version_max)));
+    store.close().map_err(|error| unwritable(path, error))?;
+    Ok(DatabaseCopy { map, records, statics })
+}
+
+fn unwritable(path: &Path, error: impl Display) -> AskError {
+    AskError::Failed(format!("cannot write {}: {error}", path.display()))
+}
+
+pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
+    let mut out = Outbox::default();
+    let record = out.write(|bytes| record.encode(bytes));
+    store.apply(&StoreOp::Put { record }, &out);
+}
+
+/// The old server went on after `seen`, nobody knows how far: who takes its place must begin far above.
+pub(super) fn reserve_above(store: &mut WinsStore, seen: VersionId) {
+    let upto = VersionId(seen.0.saturating_add(VERSION_JUMP));
+    store.apply(&StoreOp::ReserveVersions { upto }, &Outbox::default());
+}

@@ -1,0 +1,129 @@
+//! What Unix and Windows do differently with files and signals. The rest of the program is the same on both.
+
+pub use system::file_number;
+pub(super) use system::{
+    EMPTY_FILE, SignalWaker, is_executable, read_exact_at, sync_folder, write_all_at,
+};
+
+#[cfg(unix)]
+mod system {
+    use mio::net::UnixStream;
+    use mio::{Interest, Registry, Token};
+    use signal_hook::consts::{SIGINT, SIGTERM, SIGUSR1};
+    use std::fs::{File, Metadata};
+    use std::io::{self, Read};
+    use std::os::unix::fs::{FileExt, MetadataExt};
+    use std::path::Path;
+    use std::sync::Arc;
+    use std::sync::atomic::AtomicBool;
+
+    pub const EMPTY_FILE: &str = "/dev/null";
+
+    /// Device and number of a file, where the system tells them: links of both kinds have the same ones.
+    pub fn file_number(file: &Metadata) -> Option<(u64, u64)> {
+        Some((file.dev(), file.ino()))
+    }
+
+    pub fn is_executable(file: &Metadata) -> bool {
+        file.mode() & 0o111 != 0
+    }
+
+    pub fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
+        file.read_exact_at(out, offset)
+    }
+
+    pub fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
+        file.write_all_at(data, offset)
+    }
+
+    pub fn sync_folder(folder: &Path) -> io::Result<()> {
+        File::open(folder)?.sync_all()
+    }
+
+    /// Ends the wait for sockets when a signal comes.
+    #[derive(Debug)]
+    pub struct SignalWaker(UnixStream);
+
+    impl SignalWaker {
+        /// SIGUSR1 also sets `counters`.
+        pub fn new(
+            registry: &Registry,
+            token: Token,
+            counters: Arc<AtomicBool>,
+        ) -> io::Result<Self> {
+            let (wakes, sender) = std::os::unix::net::UnixStream::pair()?;
+            wakes.set_nonblocking(true)?;
+            signal_hook::flag::register(SIGUSR1, counters)?;
+            for signal in [SIGINT, SIGTERM, SIGUSR1] {
+                signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
+            }
+            let mut wakes = UnixStream::from_std(wakes);
+            registry.register(&mut wakes, token, Interest::READABLE)?;
+            Ok(SignalWaker(wakes))
+        }
+
+        pub fn clear(&mut self) {
+            let mut bytes = [0; 64];
+            while self.0.read(&mut bytes).is_ok_and(|count| count > 0) {}
+        }
+    }
+}
+
+#[cfg(windows)]
+mod system {
+    use mio::{Registry, Token};
+    use std::fs::{File, Metadata};
+    use std::io::{self, ErrorKind};
+    use std::os::windows::fs::FileExt;
+    use std::path::Path;
+    use std::sync::Arc;
+    use std::sync::atomic::AtomicBool;
+
+    pub const EMPTY_FILE: &str = "NUL";
+
+    /// Device and number of a file, which stable Rust does not tell on Windows.
+    pub fn file_number(_: &Metadata) -> Option<(u64, u64)> {
+        None
+    }
+
+    pub fn is_executable(_: &Metadata) -> bool {
+        true
+    }
+
+    pub fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
+        whole(out.len(), |done| file.seek_read(&mut out[done..], offset + done as u64))
+    }
+
+    pub fn write_all_at(file: &File, data: &[u8], offset: u64) -> io::Result<()> {
+        whole(data.len(), |done| file.seek_write(&data[done..], offset + done as u64))
+    }
+
+    fn whole(len: usize, mut step: impl FnMut(usize) -> io::Result<usize>) -> io::Result<()> {
+        let mut done = 0;
+        while done < len {
+            match step(done)? {
+                0 => return Err(ErrorKind::UnexpectedEof.into()),
+                count => done += count,
+            }
+        }
+        Ok(())
+    }
+
+    /// A folder cannot be opened as a file here.
+    pub fn sync_folder(_: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Nothing ends the wait: the loops see Ctrl-C when they wake by themselves.
+    #[derive(Debug)]
+    pub struct NoWaker;
+    pub use NoWaker as SignalWaker;
+
+    impl NoWaker {
+        pub fn new(_: &Registry, _: Token, _: Arc<AtomicBool>) -> io::Result<Self> {
+            Ok(NoWaker)
+        }
+
+        pub fn clear(&mut self) {}
+    }
+}

@@ -1,0 +1,92 @@
+//! As much HTTP as Prometheus needs: one `GET /metrics` a connection, and nobody is ever waited for.
+
+use super::options::ServeError;
+use mio::net::{TcpListener, TcpStream};
+use mio::{Interest, Registry, Token};
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::SocketAddr;
+
+/// Open connections; a new one pushes out the oldest, so that silent ones lock nobody out.
+const SCRAPES_MAX: usize = 16;
+/// Bytes of a request.
+const REQUEST_LEN_MAX: usize = 8192;
+
+/// The port of `--metrics`, and its connections, all under one token.
+#[derive(Debug)]
+pub(super) struct MetricsPort {
+    listener: TcpListener,
+    token: Token,
+    scrapes: VecDeque<Scrape>,
+}
+
+#[derive(Debug)]
+struct Scrape {
+    stream: TcpStream,
+    request: Vec<u8>,
+    /// What is left of the response; empty until the request is whole.
+    unsent: Vec<u8>,
+}
+
+impl MetricsPort {
+    pub(super) fn open(
+        at: SocketAddr,
+        registry: &Registry,
+        token: Token,
+    ) -> Result<Self, ServeError> {
+        let refused = |error| ServeError::Socket(format!("--metrics {at}: {error}"));
+        let mut listener = TcpListener::bind(at).map_err(refused)?;
+        registry.register(&mut listener, token, Interest::READABLE).map_err(refused)?;
+        tracing::info!("metrics at http://{}/metrics", listener.local_addr().unwrap_or(at));
+        Ok(MetricsPort { listener, token, scrapes: VecDeque::new() })
+    }
+
+    /// Does what can be done without waiting. A new connection is writable, so that another turn follows
+    /// for those that this one leaves in the backlog.
+    pub(super) fn turn(&mut self, registry: &Registry, page: impl Fn() -> String) {
+        self.scrapes.retain_mut(|scrape| {
+            scrape.advance(&page).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+        });
+        for (mut stream, _) in (0..SCRAPES_MAX).map_while(|_| self.listener.accept().ok()) {
+            let both = Interest::READABLE | Interest::WRITABLE;
+            if registry.register(&mut stream, self.token, both).is_ok() {
+                self.scrapes.truncate(SCRAPES_MAX - 1);
+                self.scrapes.push_front(Scrape { stream, request: Vec::new(), unsent: Vec::new() });
+            }
+        }
+    }
+}
+
+impl Scrape {
+    /// Goes on until the response is out or the socket would block.
+    fn advance(&mut self, page: impl Fn() -> String) -> io::Result<()> {
+        let mut piece = [0; REQUEST_LEN_MAX];
+        while self.unsent.is_empty() {
+            let count = self.stream.read(&mut piece)?;
+            self.request.extend(&piece[..count]);
+            if count == 0 || self.request.len() > REQUEST_LEN_MAX {
+                return Err(ErrorKind::InvalidData.into());
+            }
+            if self.request.windows(4).any(|end| end == b"\r\n\r\n") {
+                self.unsent = response(&self.request, &page).into_bytes();
+            }
+        }
+        while !self.unsent.is_empty() {
+            let count = self.stream.write(&self.unsent)?;
+            self.unsent.drain(..count);
+        }
+        Ok(())
+    }
+}
+
+fn response(request: &[u8], page: impl Fn() -> String) -> String {
+    let (status, body) = match request.strip_prefix(b"GET /metrics") {
+        Some([b' ' | b'?', ..]) => ("200 OK", page()),
+        _ => ("404 Not Found", "there is only GET /metrics\n".to_string()),
+    };
+    format!(
+        "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n\
+         Content-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        body.len()
+    )
+}

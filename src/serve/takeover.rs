@@ -1,0 +1,167 @@
+//! `--take-over`: what happens before a server starts from another one's database.
+//!
+//! The file says how far things have come, so the command may be cut off and repeated at any time: there is
+//! none; or a whole copy, which a newer one may replace; or a database that a server has claimed, and which
+//! is not touched here.
+
+use super::ask::duration;
+use super::clock::time_of_day;
+use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
+use super::options::{LiveOptions, ServeError};
+use super::partner::{Pulling, RECORDS_MAX, pull};
+use super::settings::Settings;
+use super::sockets;
+use super::store_file::{StoreFile, journal_path};
+use crate::base::SimDuration;
+use crate::wins::replication::{as_own, from_wire};
+use crate::wins::{NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify};
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::Path;
+
+/// Between two looks whether the address has come.
+const LOOK_INTERVAL: SimDuration = SimDuration::from_secs(1);
+/// The copy is made anew at least this often while the old server lives.
+const COPY_INTERVAL_MAX: SimDuration = SimDuration::from_secs(60);
+/// For each message of the old server.
+const COPY_TIMEOUT: SimDuration = SimDuration::from_secs(30);
+/// For each message of a partner: clients wait meanwhile.
+const PARTNER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
+
+/// Returns when the database and the address are ready to be served.
+pub(super) fn prepare(
+    old: Ipv4Addr,
+    options: &LiveOptions,
+    profile: &WinsProfile,
+) -> Result<(), ServeError> {
+    let LiveOptions { settings, store, .. } = options;
+    let store_error = |error| ServeError::Store(store.clone(), error);
+    // Every server locks the journal, which stays while the database is replaced.
+    let _locked = StoreFile::open(&journal_path(store)).map_err(store_error)?;
+    if !is_unclaimed(store) {
+        let store = store.display();
+        tracing::warn!("--take-over {old}: nothing is copied, since {store} has been in use");
+        return Ok(());
+    }
+    let in_its_place = settings.listen == old;
+    let from = if in_its_place { Ipv4Addr::UNSPECIFIED } else { settings.listen };
+    let copy = || match copy_database(pulling(settings, old, from), store, profile) {
+        Ok(DatabaseCopy { map, records, statics }) => {
+            tracing::info!(records, statics, owners = map.len(), "copied the database of {old}");
+            Ok(())
+        }
+        Err(error) if has_content(store) => {
+            tracing::warn!("the last copy stays: {error}");
+            Ok(())
+        }
+        Err(error) => Err(ServeError::TakeOver(old, error)),
+    };
+    copy()?;
+    if in_its_place {
+        wait_for_address(settings, copy)?;
+        inherit(options, profile).map_err(store_error)?;
+    }
+    Ok(())
+}
+
+fn has_content(path: &Path) -> bool {
+    path.metadata().is_ok_and(|it| it.len() > 0)
+}
+
+/// Whether there is nothing yet, or only a copy.
+fn is_unclaimed(store: &Path) -> bool {
+    let identity = || identify(&StoreFile::read_only(store).ok()?).ok()?;
+    !has_content(&journal_path(store))
+        && (!has_content(store) || identity().is_some_and(|it| it.address.is_none()))
+}
+
+fn pulling(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> Pulling {
+    Pulling {
+        server: SocketAddrV4::new(server, settings.replication_port),
+        from: SocketAddrV4::new(from, 0),
+        timeout: COPY_TIMEOUT,
+        owner: None,
+        records_max: RECORDS_MAX,
+    }
+}
+
+fn wait_for_address(
+    settings: &Settings,
+    copy: impl Fn() -> Result<(), ServeError>,
+) -> Result<(), ServeError> {
+    let looks_per_copy = settings.pull_interval.min(COPY_INTERVAL_MAX).0 / LOOK_INTERVAL.0;
+    while is_held_elsewhere(settings) {
+        let listen = settings.listen;
+        tracing::info!(
+            "waiting for {listen}: stop the old server, then give this machine its address"
+        );
+        for _ in 0..looks_per_copy {
+            std::thread::sleep(duration(LOOK_INTERVAL));
+            if !is_held_elsewhere(settings) {
+                return Ok(());
+            }
+        }
+        copy()?;
+    }
+    Ok(())
+}
+
+/// Whether another machine has the address, or another program the ports. The start explains other errors.
+fn is_held_elsewhere(settings: &Settings) -> bool {
+    let at = |port| SocketAddrV4::new(settings.listen, port);
+    sockets::tcp(at(settings.replication_port))
+        .and_then(|_| sockets::udp(at(settings.name_port), true))
+        .is_err_and(|it| matches!(it.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse))
+}
+
+/// Makes the old server's records ours, in one commit. They keep their versions and age from now on, since
+/// replication carries no time stamps.
+fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreError> {
+    let (own, wall) = (Owner(options.settings.listen), time_of_day());
+    let mut store = WinsStore::open(StoreFile::open(&options.store)?)?;
+    let loaded = store.load()?;
+    let copied = loaded.maxima.iter().find(|it| it.0 == own).map_or(VersionId::ZERO, |it| it.1);
+    let key = |record: &NameRecord| (record.name, record.scope.clone());
+    let mut records = BTreeMap::from_iter(loaded.records.into_iter().map(|it| (key(&it), it)));
+    let mut highest = copied;
+    for late in known_to_partners(&options.settings, copied, profile) {
+        highest = highest.max(late.version);
+        // Another owner's record has lost against this one, at the old server and at the partner.
+        if records.get(&key(&late)).is_none_or(|it| it.owner != own || it.version < late.version) {
+            records.insert(key(&late), late);
+        }
+    }
+    for record in records.into_values().filter(|it| it.owner == own) {
+        put(&mut store, &as_own(record, profile, wall));
+    }
+    reserve_above(&mut store, highest);
+    store.close()
+}
+
+/// What the old server entered after the version `copied`, as far as its partners have learnt it.
+fn known_to_partners(
+    settings: &Settings,
+    copied: VersionId,
+    profile: &WinsProfile,
+) -> Vec<NameRecord> {
+    let (own, wall, mut late) = (settings.listen, time_of_day(), Vec::new());
+    for &partner in &settings.partners {
+        let ours = Pulling {
+            owner: Some(own),
+            timeout: PARTNER_TIMEOUT,
+            ..pulling(settings, partner, own)
+        };
+        let pulled = pull(ours, &mut |_, records| {
+            let newer = records.iter().filter(|it| it.version > copied.0);
+            late.extend(newer.filter_map(|it| from_wire(it, Owner(own), profile, wall)));
+            Ok(())
+        });
+        if let Err(error) = pulled {
+            tracing::warn!(
+                "names registered since the copy may be missing until they are refreshed: {error}"
+            );
+        }
+    }
+    late
+}

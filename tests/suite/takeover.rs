@@ -1,0 +1,146 @@
+//! `serve wins` as the replacement of another server: `--take-over` and `--metrics`.
+
+use crate::loopback_support::{Client, Folder, Server, address, expect_exit, wait_for};
+use serde_json::Value;
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use winstorm::serve::{StoreFile, time_of_day};
+use winstorm::wins::WinsStore;
+use winstorm::wire::name_service::Rcode;
+
+/// Where connections come from that choose no address.
+const HERE: &str = "127.0.0.1";
+
+fn pull(server: &Server, more: &[&str]) -> Value {
+    let (at, port) = (server.address.to_string(), server.replication().port().to_string());
+    let words = [&["pull", "--server", &at, "--port", &port, "--format", "json"], more].concat();
+    let said = expect_exit(0, &Vec::from_iter(words.into_iter().map(String::from)));
+    serde_json::from_str(&said).expect("JSON")
+}
+
+fn record(server: &Server, base: &str) -> Value {
+    let all = pull(server, &[])["records"].as_array().cloned().expect("a list");
+    all.into_iter().find(|it| it["name"] == format!("{base}<20>")).expect(base)
+}
+
+fn register(server: &Server, base: &str) -> Value {
+    assert_eq!(Client::new(address(180), server).register(base, 0x20), Rcode::Ok);
+    record(server, base)
+}
+
+fn learns(server: &Server, base: &str) {
+    wait_for(base, || Client::new(address(180), server).query(base, 0x20).is_some());
+}
+
+#[test]
+fn in_the_old_place_records_keep_owner_and_version_and_the_partner_goes_on() {
+    let [first, second, third] = [(); 3].map(|()| Folder::new());
+    let [a, b] = [181, 182].map(|n| address(n).to_string());
+    let lmhosts = first.path().join("lmhosts").display().to_string();
+    fs::write(&lmhosts, "10.0.0.5 VAULT\n").expect("written");
+    let partners = ["--partner", HERE, "--partner", &b];
+    let old =
+        Server::start(address(181), &first, &[&partners[..], &["--static", &lmhosts]].concat());
+    let partner = Server::start(address(182), &second, &["--partner", &a, "--pull-interval", "1s"]);
+    let (vault, early) = (record(&old, "VAULT"), register(&old, "EARLY"));
+
+    // Cut off once while it copied, and once while it waited.
+    fs::write(third.path().join("wins.db.pulling"), "half a copy").expect("written");
+    let options = [&partners[..], &["--take-over", &a, "--renewal", "1h"]].concat();
+    let mut waiting = Server::spawn(address(181), &third, &options);
+    waiting.says("waiting for");
+    waiting.stop("KILL");
+    let late = register(&old, "LATE");
+    learns(&partner, "LATE");
+    old.stop("KILL");
+
+    let new = Server::start(address(181), &third, &options);
+    assert_eq!(["VAULT", "EARLY", "LATE"].map(|it| record(&new, it)), [vault, early, late]);
+    let after = register(&new, "AFTER");
+    learns(&partner, "AFTER");
+    new.stop("KILL");
+    let again = Server::start(address(181), &third, &options);
+    assert_eq!(record(&again, "AFTER"), after);
+    assert_eq!(again.stop("TERM"), Some(0));
+
+    let store = StoreFile::open(&third.store()).and_then(WinsStore::open).expect("closed");
+    let records = store.load().expect("whole").records;
+    let early = records.iter().find(|it| it.name.to_string() == "EARLY<20>").expect("kept");
+    let hour = winstorm::base::SimDuration::from_secs(3600);
+    assert!(early.stamp <= time_of_day() + hour, "it ages as a replica would");
+}
+
+#[test]
+fn the_copy_follows_the_old_server_until_it_stops() {
+    let (folders, a) = ([Folder::new(), Folder::new()], address(183).to_string());
+    let old = Server::start(address(183), &folders[0], &["--any-partner"]);
+    let mut new =
+        Server::spawn(old.address, &folders[1], &["--take-over", &a, "--pull-interval", "1s"]);
+    new.says("waiting for");
+    register(&old, "LATE");
+    let copies = || new.log().iter().filter(|line| line.contains("copied")).count();
+    let before = copies();
+    wait_for("a copy that began later", || copies() > before + 1);
+    old.stop("KILL");
+    new.says("serving as");
+    learns(&new, "LATE");
+}
+
+#[test]
+fn versions_given_out_after_a_copy_are_not_used_again() {
+    let folders = [Folder::new(), Folder::new()];
+    let old = Server::start(address(184), &folders[0], &["--any-partner"]);
+    pull(&old, &["--store", &folders[1].store().display().to_string()]);
+    let highest = (0..9).map(|n| register(&old, &format!("LOST{n}"))["version"].as_u64()).max();
+    old.stop("KILL");
+    let new = Server::start(address(184), &folders[1], &["--any-partner"]);
+    assert!(register(&new, "AFTER")["version"].as_u64() > highest.flatten());
+}
+
+#[test]
+fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty() {
+    let folders = [Folder::new(), Folder::new()];
+    let [a, b] = [185, 186].map(|n| address(n).to_string());
+    let both = ["--pull-interval", "1s", "--partner", HERE];
+    let old = Server::start(address(185), &folders[0], &[&both[..], &["--partner", &b]].concat());
+    let early = register(&old, "EARLY");
+    let options = [&both[..], &["--take-over", &a, "--name", "NEW"]].concat();
+    let said = expect_exit(4, &Server::arguments(address(187), &folders[1].store(), &options));
+    assert!(said.contains("configured partners only") && !folders[1].store().exists(), "{said}");
+    let new = Server::start(address(186), &folders[1], &options);
+    assert_eq!(record(&new, "EARLY"), early);
+    register(&old, "LATE");
+    learns(&new, "LATE");
+    let after = register(&new, "AFTER");
+    new.stop("TERM");
+    let mut again = Server::start(address(186), &folders[1], &options);
+    again.says("nothing is copied");
+    assert_eq!(record(&again, "AFTER"), after);
+}
+
+#[test]
+fn metrics_count_requests_and_silent_connections_lock_nobody_out() {
+    let (folder, at) = (Folder::new(), format!("{}:21913", address(188)));
+    let server = Server::start(address(188), &folder, &["--metrics", &at]);
+    let connect = || TcpStream::connect(&at).expect("a connection");
+    let _silent = [(); 40].map(|()| connect());
+    let get = |path: &str| {
+        let (mut stream, mut page) = (connect(), String::new());
+        let _ = write!(stream, "GET {path} HTTP/1.1\r\nHost: x\r\n\r\n");
+        let _ = stream.read_to_string(&mut page);
+        page
+    };
+    let none = "\nwinstorm_wins_requests_total{kind=\"query\",result=\"failed\"} 0\n";
+    assert!(get("/metrics").contains(none));
+    assert_eq!(Client::new(address(180), &server).query("NOBODY", 0x20), None);
+    let page = get("/metrics?x");
+    assert!(page.starts_with("HTTP/1.1 200") && !page.contains(none), "{page}");
+    assert!(get("/metricsx").starts_with("HTTP/1.1 404"));
+    assert_eq!(get(&"x".repeat(20_000)), "");
+    let said = expect_exit(
+        4,
+        &Server::arguments(address(189), &Folder::new().store(), &["--metrics", &at]),
+    );
+    assert!(said.contains("--metrics"), "{said}");
+}
