@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Tries the Debian package and the last stage of the Containerfile, each in a fresh Debian made by mmdebstrap.
+#
+#     sudo WINSTORM=target/dist/winstorm packaging/try.sh
+#
+# Needs cargo-deb, mmdebstrap and a Debian mirror, so it is no part of .ci/run. WINSTORM stands for what the first
+# stage builds. Ends at the first step that fails.
+
+set -euo pipefail
+winstorm=$(realpath "${WINSTORM:?the program to be packed}")
+cd "$(dirname "$0")/.."
+work=$(mktemp -d)
+trap 'rm -rf --one-file-system "$work"' EXIT
+
+# $1 is a root, $2 a command that serves 127.0.0.1 in it; the rest is run while it does, after a restart.
+serves() {
+    unshare --net --pid --fork --kill-child --mount-proc="$1/proc" bash -eus "$@" <<'TRY'
+root=$1 command=$2
+shift 2
+ip link set lo up
+start() { chroot "$root" sh -c "exec $command" & sleep 3; }
+stop() { kill -TERM $!; wait $!; }
+start
+chroot "$root" winstorm register KEPT 192.0.2.7 --server 127.0.0.1
+stop
+start
+chroot "$root" winstorm query KEPT --server 127.0.0.1
+chroot "$root" "$@"
+stop
+TRY
+}
+
+root=$work/package
+mmdebstrap --quiet --variant=apt bookworm "$root"
+cp -a "$root" "$work/container"
+
+echo "== the package"
+install -D "$winstorm" "$work/target/dist/winstorm"
+CARGO_TARGET_DIR=$work/target cargo deb --profile dist --no-build --fast --output "$root/winstorm.deb"
+chroot "$root" sh -c 'apt-get update && apt-get install -y --no-install-recommends \
+    systemd curl python3-prometheus-client /winstorm.deb' > /dev/null
+complaints=$(chroot "$root" systemd-analyze verify winstorm-wins.service 2>&1)
+[ -z "$complaints" ] || { echo "$complaints"; exit 1; }
+[ "$(chroot "$root" systemctl is-enabled winstorm-wins)" = disabled ]
+# What systemd would do for the unit: a folder, a user, one capability, the settings.
+install -d -o 65534 "$root/var/lib/winstorm"
+user="setpriv --reuid 65534 --no-new-privs --inh-caps +net_bind_service --ambient-caps +net_bind_service"
+set -a; . "$root/etc/default/winstorm-wins"; OPTIONS="--metrics 127.0.0.1:9137"; set +a
+serves "$root" "$user $(sed -n 's/^ExecStart=//p' packaging/winstorm-wins.service)" \
+    sh -c 'curl -fsS --noproxy "*" 127.0.0.1:9137/metrics | python3 -c "
+import sys, prometheus_client.parser as parser
+found = {it.name: it for it in parser.text_fd_to_metric_families(sys.stdin)}
+assert found[sys.argv[1]].samples[0].value > 0
+print(*found)" winstorm_wins_records'
+chroot "$root" dpkg --purge winstorm
+[ ! -e "$root/etc/default/winstorm-wins" ]
+[ -s "$root/var/lib/winstorm/wins.redb" ]
+
+echo "== the container"
+root=$work/container
+while read -r -u 3 step rest; do
+    case $step in
+        COPY) install "$winstorm" "$root/${rest##* }" ;;
+        RUN) chroot "$root" sh -c "$rest" > /dev/null ;;
+        USER) user="setpriv --reuid ${rest%:*} --regid ${rest#*:} --clear-groups" ;;
+        ENTRYPOINT) serves "$root" "$user $(tr -d '[],' <<< "$rest") --listen 127.0.0.1" true ;;
+    esac
+done 3< <(sed '1,/^FROM .*debian/d' packaging/Containerfile)
+echo "== both serve, and keep their records"
