@@ -132,16 +132,69 @@ join_by_wire() {
     mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
     ip link add wire type bridge 2>/dev/null || skip "no bridges here"
     ip link set wire up
-    for machine in "$@"; do
-        ip netns add $machine || skip "no further network namespaces can be made here"
-        ip link add $machine type veth peer name wire netns $machine || skip "no veth devices here"
-        ip link set $machine master wire up
-        ip -n $machine link set lo up
-        ip -n $machine addr add "${!machine}/24" brd + dev wire
-        ip -n $machine link set wire up
-    done
+    for machine in "$@"; do plug_in $machine wire; done
+}
+
+# One such machine, $1, at the bridge $2.
+plug_in() {
+    ip netns add $1 || skip "no further network namespaces can be made here"
+    ip link add name $1 type veth peer name wire netns $1 || skip "no veth devices here"
+    ip link set dev $1 master $2 up
+    ip -n $1 link set lo up
+    ip -n $1 addr add "${!1}/24" brd + dev wire
+    ip -n $1 link set wire up
 }
 
 at() { local machine=$1; shift; ip netns exec "$machine" "$@"; }
 # For what is put in the background: its process is the program itself, which is then signalled.
 become() { local machine=$1; shift; exec ip netns exec "$machine" "$@"; }
+
+# $1 says what must hold; the rest is a command that must come true within a minute.
+soon() {
+    local what=$1 end=$((SECONDS + ${PATIENCE:-60}))
+    shift
+    until "$@"; do
+        if [ $SECONDS -ge $end ]; then
+            say "FAIL $what"
+            failed=$((failed + 1))
+            return
+        fi
+        sleep 0.5
+    done
+    say "PASS $what"
+}
+
+# The files of a domain controller in the folder $1. They are kept: making them takes longer than most tests.
+unpack_domain() {
+    local kept part
+    kept=${CARGO_TARGET_DIR:-$root/target}/samba-domain-$(samba --version | tr -c 'A-Za-z0-9.\n' -).tar
+    if [ ! -f "$kept" ]; then
+        samba-tool domain provision --server-role=dc --realm=STORM.TEST --domain=STORM --host-name=ADDC \
+            --adminpass='Storm-2003-wins' --dns-backend=NONE --host-ip=10.99.0.2 --targetdir="$work/made" \
+            > "$work/provision.log" 2>&1 || { tail -n 5 "$work/provision.log"; skip "no domain can be provisioned here"; }
+        mkdir -p "${kept%/*}" && part=$(mktemp "$kept.XXXXXX") &&
+            tar -C "$work/made" -cf "$part" private state && mv "$part" "$kept"
+    fi
+    mkdir -p "$1/run" && tar -C "$1" -xf "$kept" || die "cannot unpack $kept"
+}
+
+# What the smb.conf of a domain controller begins with: $1 is its folder, $2 its name, $3 its interfaces.
+controller_settings() {
+    cat <<CONF
+[global]
+    netbios name = $2
+    workgroup = STORM
+    realm = STORM.TEST
+    server role = active directory domain controller
+    server services = nbt, wrepl
+    interfaces = $3
+    bind interfaces only = yes
+    private dir = $1/private
+    state directory = $1/state
+    cache directory = $1/run
+    lock directory = $1/run
+    pid directory = $1/run
+    ncalrpc dir = $1/run/ncalrpc
+    binddns dir = $1/run
+CONF
+}

@@ -53,46 +53,15 @@ ip -n ours route add 10.1.0.0/24 via $theirs
 for machine in ours desk; do ip -n $machine link set line up; done
 ip -n desk route add default via 10.98.0.1
 
-at() { local machine=$1; shift; ip netns exec "$machine" "$@"; }
-# For what is put in the background: its process is the program itself, which is then signalled.
-become() { local machine=$1; shift; exec ip netns exec "$machine" "$@"; }
-
 # --- Samba ------------------------------------------------------------------------------------------------------
 
-# A provisioned domain is kept: making one takes longer than everything else here.
-kept=${CARGO_TARGET_DIR:-$root/target}/samba-domain-$(samba --version | tr -c 'A-Za-z0-9.\n' -).tar
-if [ ! -f "$kept" ]; then
-    samba-tool domain provision --server-role=dc --realm=STORM.TEST --domain=STORM --host-name=ADDC \
-        --adminpass='Storm-2003-wins' --dns-backend=NONE --host-ip=$theirs --targetdir="$work/made" \
-        > "$work/provision.log" 2>&1 || { tail -n 5 "$work/provision.log"; skip "no domain can be provisioned here"; }
-    tar -C "$work/made" -cf "$kept.$$" private state && mv "$kept.$$" "$kept"
-fi
-mkdir -p "$work/dc" && tar -C "$work/dc" -xf "$kept" || die "cannot unpack $kept"
+unpack_domain "$work/dc"
 
 # $1: what it is to WINS, as lines of smb.conf; $2: its interfaces. As a server it registers its own names by way of
 # the loopback, as a client it must not try that way.
 samba_settings() {
-    mkdir -p "$work/dc/run"
-    cat > "$work/dc/smb.conf" <<CONF
-[global]
-    netbios name = ADDC
-    workgroup = STORM
-    realm = STORM.TEST
-    server role = active directory domain controller
-    server services = nbt, wrepl
-    interfaces = $2
-    bind interfaces only = yes
-    private dir = $work/dc/private
-    state directory = $work/dc/state
-    cache directory = $work/dc/run
-    lock directory = $work/dc/run
-    pid directory = $work/dc/run
-    ncalrpc dir = $work/dc/run/ncalrpc
-    binddns dir = $work/dc/run
-    log file = $work/samba.log
-    log level = 2
-$1
-CONF
+    { controller_settings "$work/dc" ADDC "$2"; say "    log file = $work/samba.log"; say "    log level = 2$1"; } \
+        > "$work/dc/smb.conf"
 }
 
 start_samba() {
@@ -144,21 +113,6 @@ ask() {
     [ "$1" = $theirs ] && machine=theirs
     at $machine "$winstorm" query "$2" --server "$1" --format json --timeout 1s --tries 2 2>/dev/null |
         grep -oE '"address":"[0-9.]+"' | cut -d'"' -f4 | sort -u | tr '\n' ' '
-}
-
-# $1 says what must hold; the rest is a command that must come true within a minute.
-soon() {
-    local what=$1 end=$((SECONDS + ${PATIENCE:-60}))
-    shift
-    until "$@"; do
-        if [ $SECONDS -ge $end ]; then
-            say "FAIL $what"
-            failed=$((failed + 1))
-            return
-        fi
-        sleep 0.5
-    done
-    say "PASS $what"
 }
 
 has() { [[ " $(ask "$1" "$2") " == *" $3 "* ]]; }
