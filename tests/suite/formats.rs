@@ -246,6 +246,25 @@ fn four_dhcp_servers_say_the_same() {
 }
 
 #[test]
+fn ranges_of_dnsmasq_share_a_scope_unless_they_overlap() {
+    for (first, scopes) in [(30, 1), (15, 2)] {
+        let text =
+            format!("dhcp-range=a,10.7.3.10,10.7.3.20\ndhcp-range=b,10.7.3.{first},10.7.3.40");
+        assert_eq!(of(&text).dhcp[0].scopes.len(), scopes);
+    }
+}
+
+#[test]
+fn only_a_server_is_warned_of_its_dns_proxy() {
+    for (support, warned) in [("yes", vec![1]), ("no", vec![])] {
+        assert_eq!(
+            remarked(&of(&format!("dns proxy = yes\nwins support = {support}")), Warning),
+            warned
+        );
+    }
+}
+
+#[test]
 fn options_as_netsh_shows_them() {
     let export = sample("netsh-options.txt");
     let options = &export.dhcp[0].scopes[0].options;

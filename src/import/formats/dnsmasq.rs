@@ -7,6 +7,7 @@ use super::fields::{self, address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
 use crate::import::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 const OPTIONS: [(&str, u16); 8] = [
     ("option:router", code::ROUTERS),
@@ -109,7 +110,12 @@ impl<'a> DnsmasqConf<'a> {
         let high = if *last == "static" { low } else { address(last)? };
         let bits = (u32::from(low) ^ u32::from(high)).leading_zeros().min(24).to_string();
         let subnet = fields::subnet(low, mask.copied().unwrap_or(&bits))?;
-        let known = self.server.scopes.iter().position(|scope| scope.subnet == subnet);
+        // Addresses that are given out twice are of two subnets, which whoever merges must say.
+        let is_apart =
+            |range: &(Ipv4Addr, Ipv4Addr)| *last == "static" || range.1 < low || high < range.0;
+        let mut scopes = self.server.scopes.iter();
+        let known =
+            scopes.position(|scope| scope.subnet == subnet && scope.ranges.iter().all(is_apart));
         let place = known.unwrap_or(self.server.scopes.len());
         if known.is_none() {
             self.server.add_scope(at, subnet)?;
@@ -187,7 +193,7 @@ impl<'a> DnsmasqConf<'a> {
         match (&self.server.server, self.server.scopes.first()) {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),
             (_, Some(scope)) => {
-                let own = std::net::Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
+                let own = Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
                 let why = "it means dnsmasq's own machine: taken as the first address of the first subnet";
                 (own.to_string(), Err(Objection::guessed(why)))
             }

@@ -16,6 +16,7 @@ struct SmbConf {
     /// The line with `wins support = yes`.
     serves: Option<Cite>,
     lifetime: Option<(Cite, SettingValue)>,
+    has_support: bool,
     is_in_share: bool,
 }
 
@@ -25,7 +26,11 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let mut conf = SmbConf::default();
+    // What only a server minds may stand before the line that makes it one.
+    let mut settings = lines(text).filter_map(|line| line.text.split_once('='));
+    let has_support = settings
+        .any(|(key, value)| key_of(key) == "winssupport" && matches!(flag(value.trim()), Ok(true)));
+    let mut conf = SmbConf { has_support, ..Default::default() };
     let mut all = lines(text).filter(|line| !line.text.starts_with(['#', ';']));
     while let Some(line) = all.next() {
         let mut whole = line.text.to_string();
@@ -88,6 +93,9 @@ impl SmbConf {
         let (machine, unsimulated) =
             (&mut self.machine, Objection::warning("this is not simulated"));
         match key {
+            "dnsproxy" | "winshook" | "minwinsttl" | "maxwinsttl" if !self.has_support => {
+                return Err(Objection::left_out("only a WINS server minds it"));
+            }
             "netbiosname" if value.contains('%') => {
                 return Err("a variable: use `testparm -sv`".into());
             }
