@@ -1,6 +1,7 @@
 //! `import --anonymous`: nothing real is left, and the network is the same.
 
-use crate::formats::samples;
+use crate::cli::{expect_code, stderr, stdout};
+use crate::formats::{FACTORY, imported, samples};
 use std::collections::BTreeSet;
 use winstorm::import::anonymous::disguise;
 use winstorm::import::facts::Export;
@@ -55,4 +56,43 @@ fn what_differed_still_differs_when_words_run_out() {
     let names = ('A'..='Z').chain('0'..='9').chain("ÄÖÜ".chars());
     let [export] = disguised([&names.map(|name| format!("10.0.0.1 {name}\n")).collect::<String>()]);
     assert_eq!(export.lmhosts.iter().map(|line| line.1.name).collect::<BTreeSet<_>>().len(), 39);
+}
+
+#[test]
+fn public_stays_public_and_a_whole_class_a_finds_room() {
+    let [hosts, dhcp] = disguised([
+        "192.168.0.1 A\n203.0.113.1 B\n198.51.100.1 C\n198.18.0.1 D\n10.200.0.1 E",
+        "dhcp-range=10.0.0.9,10.0.0.99,255.0.0.0",
+    ]);
+    let [a, b, c, d, e] = std::array::from_fn(|place| hosts.lmhosts[place].1.address);
+    assert!(a.is_private() && !b.is_private() && !c.is_private());
+    assert!(b.octets()[0] != c.octets()[0] && c.octets()[0] == d.octets()[0]);
+    assert!(e.octets()[0] != 10 && dhcp.dhcp[0].scopes[0].subnet.contains(e));
+}
+
+#[test]
+fn neither_scenario_nor_summary_keeps_a_secret() {
+    let files = Vec::from_iter(samples().iter().map(|(name, _)| format!("tests/exports/{name}")));
+    let said = |command: &[&str]| {
+        let files = files.iter().map(String::as_str);
+        let output = expect_code(0, &Vec::from_iter(command.iter().copied().chain(files)));
+        (stdout(&output) + &stderr(&output)).replace("10-7-", "10.7.")
+    };
+    assert!(secrets_in(&said(&["import"])).len() > 15);
+    assert_eq!(secrets_in(&said(&["import", "--anonymous"])), [""; 0]);
+}
+
+#[test]
+fn the_same_breaks_in_the_factory_under_other_names() {
+    let answer = |flags: &[&str]| {
+        let (_folder, file) = imported(&[&FACTORY, flags].concat());
+        let text = std::fs::read_to_string(&file).unwrap();
+        let (_, plan) = text.split_once("[vary.plan.switch-off]\n").unwrap();
+        let step = plan.lines().next().unwrap().replacen(" = ", "=", 1);
+        let said = stdout(&expect_code(0, &["run", &file, "--set", &step]));
+        let verdict = said.lines().find(|line| line.contains("cut off from")).expect(&said);
+        (verdict.to_string(), said.contains("HISTORIAN"))
+    };
+    let (real, anonymous) = (answer(&[]), answer(&["--anonymous"]));
+    assert_eq!((real.0, real.1, anonymous.1), (anonymous.0, true, false));
 }

@@ -1,6 +1,7 @@
 //! Every format of `import`, on the made-up files of `tests/exports`: what is read, what is remarked, and
 //! that no encoding, cut or strange line changes that in silence.
 
+use crate::cli::expect_code;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
@@ -11,6 +12,14 @@ use winstorm::import::facts::{Export, MachineRef, OptionFacts, RemarkKind};
 use winstorm::import::formats::{Unreadable, read};
 use winstorm::wire::name_service::NodeType;
 use winstorm::wire::{CodePage, NetbiosName};
+
+/// The exports that the README imports.
+pub const FACTORY: [&str; 4] = [
+    "docs/retire/records.txt",
+    "docs/retire/wins.txt",
+    "docs/retire/dhcp.txt",
+    "docs/retire/zone.txt",
+];
 
 /// Name and text of every sample.
 pub fn samples() -> Vec<(String, String)> {
@@ -424,5 +433,34 @@ fn what_cannot_be_read_gets_advice() {
     ] {
         assert_eq!(read("file", bytes), Err(why));
         assert!(why.to_string().contains(advice));
+    }
+}
+
+/// The path of the checked scenario that `import` writes, and the folder that it lasts as long as.
+pub fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("ours.toml").to_str().unwrap().to_string();
+    expect_code(0, &[&["import", "--out", &file], arguments].concat());
+    expect_code(0, &["check", &file]);
+    (folder, file)
+}
+
+#[test]
+fn each_format_alone_becomes_a_scenario_that_runs() {
+    for (name, _) in samples() {
+        let wanted = match name.as_str() {
+            "browse.dat" | "ipconfig.txt" | "lmhosts" | "netsh-show.txt" | "winsdmp.txt" => "kiln4",
+            "console.csv" | "wins.dat" | "wins.ldif" => "10.7.4.45",
+            "dhcp.xml" | "dhcpd.conf" | "dnsmasq.conf" | "netsh-dhcp.txt" => "wheel7",
+            "netsh-options.txt" => "netbios = false",
+            "netsh-wins.txt" => "migrate_on = true",
+            "smb.conf" => "vault",
+            "zone.dns" => "wins_cache = \"15min\"",
+            _ => panic!("what must come of {name}?"),
+        };
+        let (_folder, file) = imported(&[&format!("tests/exports/{name}")]);
+        let text = std::fs::read_to_string(&file).unwrap().to_lowercase();
+        assert!(text.lines().any(|line| !line.starts_with('#') && line.contains(wanted)), "{text}");
+        expect_code(0, &["run", &file]);
     }
 }

@@ -7,11 +7,15 @@ use crate::net::Prefix;
 use crate::wire::is_a_host;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::ops::Range;
 
 const BLOCK_BITS: u8 = 16;
-/// First and last block of where they go: private room, shared room (RFC 6598), then what a /8 needs.
-const ROOM: [(u32, u32); 4] =
-    [(0x0A40, 0x0AFF), (0xAC10, 0xAC1F), (0x6440, 0x647F), (0x0A00, 0x7EFF)];
+/// Where private blocks go, if they fit: from 10.64 on, 172.16/12.
+const PRIVATE: [Range<u32>; 2] = [0x0A40..0x0B00, 0xAC10..0xAC20];
+/// Where others go, so that a web site in a zone does not become a machine of the network: 11 to 126.
+const PUBLIC: Range<u32> = 0x0B00..0x7F00;
+/// Blocks with one first byte.
+const ALIKE: u32 = 256;
 
 /// Blocks, by the first 16 bits of their addresses.
 #[derive(Default)]
@@ -38,17 +42,20 @@ impl Renumbering {
     pub fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: BTreeSet<u32> = real.collect();
-        let mut room =
-            ROOM.into_iter().flat_map(|(low, high)| (low..=high).map(move |at| (at, high)));
+        let mut private = PRIVATE.into_iter().flatten();
+        let (mut public, mut spare) = (BTreeMap::new(), PUBLIC.rev());
         for (&first, &span) in &self.spans {
-            let fits = |&(at, high): &(u32, u32)| {
-                at % span == 0
-                    && at + span <= high + 1
-                    && used.range(at..at + span).next().is_none()
+            if self.moved.contains_key(&first) {
+                continue;
+            }
+            let fits = |&at: &u32| at % span == 0 && used.range(at..at + span).next().is_none();
+            let next = PUBLIC.start + ALIKE * public.len() as u32;
+            let room = match Ipv4Addr::from(first << BLOCK_BITS).is_private() {
+                true if span == ALIKE => None,
+                true => private.find(fits),
+                false => public.entry(first / ALIKE).or_insert(next..PUBLIC.end).find(fits),
             };
-            if !self.moved.contains_key(&first)
-                && let Some((at, _)) = room.find(fits)
-            {
+            if let Some(at) = room.or_else(|| spare.find(fits)) {
                 used.extend(at..at + span);
                 self.moved.extend((first..first + span).zip(at..));
             }
@@ -61,7 +68,7 @@ impl Renumbering {
         if !is_a_host(address) || address.is_loopback() || address.is_link_local() {
             return address;
         }
-        let moved = self.moved.get(&block(address)).unwrap_or(&ROOM[0].0);
+        let moved = self.moved.get(&block(address)).unwrap_or(&PUBLIC.start);
         Ipv4Addr::from(moved << BLOCK_BITS | u32::from(address) & u32::from(u16::MAX))
     }
 }

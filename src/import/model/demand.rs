@@ -62,7 +62,9 @@ impl ImportedNetwork {
             .values()
             .flat_map(|it| &it.statics)
             .filter(|it| !it.is_group() && it.scope.is_none());
-        let mut statics = Vec::from_iter(statics.map(|it| it.name));
+        // By address, so that the same ones are chosen under other names.
+        let statics = BTreeSet::from_iter(statics.map(|it| (it.addresses.first(), it.name)));
+        let mut statics = Vec::from_iter(statics.into_iter().map(|(_, name)| name));
         statics.sort_by_key(|it| {
             (Suffix::OF_COMPUTER.contains(&it.suffix()), it.suffix() != Suffix::SERVER)
         });
