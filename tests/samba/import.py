@@ -53,7 +53,7 @@ def records():
 
 def lookups():
     for (host, _, name), found in outcomes("with-wins").items():
-        title = f"{host} {'finds' if found else 'misses'} {name}"
+        title = f"{host} finds {name}"
         expect("always" if found else "never", title, "hosts_resolve", "lookups_min = 1", hosts=host, name=f"{name}#20")
 
 

@@ -163,7 +163,7 @@ soon "there is a tombstone to inherit" eval 'pull dca before && grep -q tombston
 become admin "$winstorm" serve wins --take-over $dca --listen $dca --partner $dcb --pull-interval 30s \
     --name HEIR --store "$work/wins.redb" > "$work/server.log" 2>&1 &
 started+=($!)
-soon "our server has a copy, and waits" grep -q "waiting for $dca" "$work/server.log"
+soon "our server has a copy, and waits" grep -qs "waiting for $dca" "$work/server.log"
 register $dca LATE 10.97.6.1
 soon "the old server goes on meanwhile" has $dcb LATE 10.97.6.1
 pull dca before
