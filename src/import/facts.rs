@@ -304,6 +304,12 @@ pub enum RemarkKind {
 }
 
 impl Export {
+    /// Whether it tells what a server holds; a script of static mappings does not.
+    pub fn is_database(&self) -> bool {
+        self.records.iter().any(|it| !it.is_static || it.owner.is_some())
+            || self.database_of.is_some() && self.servers.is_empty()
+    }
+
     /// Whether it says nothing of a network.
     pub fn is_empty(&self) -> bool {
         let counts = [

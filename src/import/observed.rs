@@ -103,7 +103,12 @@ impl Export {
         if let (Some(lease), Some(subnet)) = (lease, by_mask) {
             self.add_lease(lease, subnet);
         }
-        if !asks && host.names.is_empty() && host.wins_servers.is_empty() && lease.is_none() {
+        if !asks
+            && host.broadcasts == 0
+            && host.names.is_empty()
+            && host.wins_servers.is_empty()
+            && lease.is_none()
+        {
             return;
         }
         // Who is master browser changes, and WINS keeps neither of its names for it.

@@ -42,6 +42,7 @@ mod formats;
 mod fuzz;
 mod fuzzing;
 mod impact;
+mod import;
 mod inquest;
 mod kb;
 #[path = "../lab/mod.rs"]

@@ -3,7 +3,7 @@
 use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::records::can_be_written;
 use super::zones::is_dns_name;
-use crate::import::facts::OptionFacts;
+use crate::import::facts::{ClientFact, Export, OptionFacts};
 use crate::wire::name_service::NodeType;
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +14,16 @@ const SERVERS_MAX: usize = 12;
 /// Versions with every service and zone that a scenario can give a server; the first is the guess.
 const LATER_SERVERS: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
 const EARLY_SERVERS: [&str; 3] = ["nt40", "w2k", "w2k3"];
+const ACCENTED: [(&str, char); 8] = [
+    ("äàáâåã", 'a'),
+    ("ç", 'c'),
+    ("ëèéê", 'e'),
+    ("ïìíî", 'i'),
+    ("ñ", 'n'),
+    ("öòóôøõ", 'o'),
+    ("ß", 's'),
+    ("üùúû", 'u'),
+];
 /// What the file calls other things.
 const RESERVED: [&str; 10] = [
     "core",
@@ -29,8 +39,9 @@ const RESERVED: [&str; 10] = [
 ];
 
 impl ImportedNetwork {
-    /// A made-up client for each scope of which no machine is known, and one if there is none at all.
-    pub(super) fn add_stand_ins(&mut self) {
+    /// A made-up client for each scope of which no machine is known, and one if there is none at all; and
+    /// a server, if there is nothing to ask WINS for.
+    pub(super) fn add_stand_ins(&mut self, exports: &[Export]) {
         let servers = self.infrastructure();
         let scopes = self.scopes().map(|(.., scope)| scope);
         let empty = scopes
@@ -48,6 +59,14 @@ impl ImportedNetwork {
         }
         if self.machines.len() == servers.len() {
             self.invent("client");
+        }
+        let has_names = !self.records.is_empty()
+            || exports.iter().any(|it| !it.lookups.is_empty() || it.is_database());
+        if !has_names && self.live_servers().next().is_some() {
+            self.add_client(&ClientFact {
+                name: Some("MADE-UP-SERVER".into()),
+                ..ClientFact::default()
+            });
         }
     }
 
@@ -122,6 +141,17 @@ impl ImportedNetwork {
         }
         let is_made_up = machine.guessed.contains_key("address");
         let is_guessed = own.wins.is_none();
+        // A capture shows some of its servers, in any order.
+        if let (Some(seen), Some(owner)) = (&mut own.wins, machine.owner)
+            && self.has_database
+            && machine.settings_at.is_none()
+            && (!seen.contains(&owner)
+                || self.servers.get(&seen[0]).is_some_and(|it| !it.is_silent))
+        {
+            seen.retain(|&it| it != owner);
+            seen.insert(0, owner);
+            seen.truncate(SERVERS_MAX);
+        }
         let likely = machine
             .owner
             .or(is_server.then_some(address))
@@ -238,9 +268,12 @@ fn beside(own: Option<Vec<Ipv4Addr>>, lease: &Option<Vec<Ipv4Addr>>) -> Option<V
 
 /// In letters that mean nothing to TOML, templates and paths.
 fn plain(text: &str) -> String {
+    let bare =
+        |c: char| ACCENTED.iter().find(|(all, _)| all.contains(c)).map_or(c, |(_, bare)| *bare);
+    let text = String::from_iter(text.to_lowercase().chars().map(bare));
     let words =
         text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|it| !it.is_empty());
-    let plain = Vec::from_iter(words).join("-").to_lowercase();
+    let plain = Vec::from_iter(words).join("-");
     if plain.is_empty() { "odd".into() } else { plain }
 }
 

@@ -1,6 +1,6 @@
 //! Who asks for what, how often.
 
-use super::network::{ImportedDemand, ImportedNetwork};
+use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::base::SimDuration;
 use crate::import::facts::Export;
 use crate::wire::{NetbiosName, Suffix};
@@ -52,11 +52,50 @@ impl ImportedNetwork {
         }
     }
 
-    /// Domains, what somebody took the trouble to enter, and what looks like a server.
     fn guess_demand(&mut self) {
-        let plain =
-            || self.machines.iter().filter(|(_, it)| it.has_netbios() && it.scope.is_none());
-        let domains = BTreeSet::from_iter(plain().filter_map(|(_, it)| it.controls()));
+        let domains =
+            BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
+        let (domains, servers) =
+            (Vec::from_iter(domains.into_iter().take(GUESSED_MAX)), self.infrastructure());
+        // Who has DNS finds his domain there, from Windows 2000 on; suffix 03 may be the mark of an older one.
+        for (names, is_for_all) in
+            [(self.likely_names(), true), (domains, self.dns_servers.is_empty())]
+        {
+            let asks = |it: &ImportedHost| {
+                (is_for_all || it.has_suffix(Suffix::MESSENGER))
+                    && names
+                        .iter()
+                        .any(|name| it.computer.is_none_or(|own| own.base() != name.base()))
+            };
+            let clients = self
+                .in_usual_scope()
+                .filter(|(address, it)| !servers.contains(address) && asks(it));
+            let hosts = Vec::from_iter(clients.map(|it| *it.0));
+            if !hosts.is_empty() {
+                self.demands.push(ImportedDemand {
+                    hosts,
+                    names,
+                    every: SLOWEST,
+                    skips_dns: false,
+                    seen: None,
+                });
+            }
+        }
+        let what = match self.demands.is_empty() {
+            true => "nobody asks for anything: no source has names to ask for",
+            false => "who asks for what: all clients for a few likely names",
+        };
+        self.doubts.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
+    }
+
+    fn in_usual_scope(&self) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {
+        self.machines.iter().filter(|(address, it)| {
+            self.options_at(**address).netbios != Some(false) && it.scope.is_none()
+        })
+    }
+
+    /// What somebody took the trouble to enter, and what looks like a server.
+    fn likely_names(&self) -> Vec<NetbiosName> {
         let statics = self
             .servers
             .values()
@@ -72,39 +111,16 @@ impl ImportedNetwork {
         statics.retain(|it| bases.insert(it.with_suffix(Suffix::SERVER)));
         let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
         let mut alike: BTreeMap<String, usize> = BTreeMap::new();
-        plain().for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
+        self.in_usual_scope().for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
         let servers = self.infrastructure();
-        let mut sharing = Vec::from_iter(plain().filter(|(_, it)| it.has_suffix(Suffix::SERVER)));
+        let mut sharing =
+            Vec::from_iter(self.in_usual_scope().filter(|(_, it)| it.has_suffix(Suffix::SERVER)));
         sharing.sort_by_cached_key(|(address, it)| {
             (!it.is_server, it.is_leased(), alike[&stem(&it.id)], servers.contains(address))
         });
         let sharing =
             sharing.iter().filter_map(|(_, it)| Some(it.computer?.with_suffix(Suffix::SERVER)));
-        let sorts = [Vec::from_iter(domains), statics, sharing.collect()];
-        let names =
-            BTreeSet::from_iter(sorts.into_iter().flat_map(|it| it.into_iter().take(GUESSED_MAX)));
-        let wants = |own: Option<NetbiosName>| {
-            names.iter().any(|it| own.is_none_or(|own| own.base() != it.base()))
-        };
-        let hosts = Vec::from_iter(
-            plain()
-                .filter(|(address, it)| !servers.contains(address) && wants(it.computer))
-                .map(|(address, _)| *address),
-        );
-        let what = if hosts.is_empty() {
-            "nobody asks for anything: no source has names to ask for"
-        } else {
-            self.demands.push(ImportedDemand {
-                hosts,
-                names: Vec::from_iter(names),
-                every: SLOWEST,
-                skips_dns: false,
-                seen: None,
-            });
-            "who asks for what: every client for a few domains, static mappings and servers"
-        };
-        self.doubts
-            .guesses
-            .insert(0, format!("{what}. Add a capture with look-ups, taken at a WINS server"));
+        let names = statics.into_iter().take(GUESSED_MAX).chain(sharing.take(GUESSED_MAX));
+        Vec::from_iter(BTreeSet::from_iter(names))
     }
 }

@@ -1,6 +1,6 @@
 //! Which machines there are, and which names are whose.
 
-use super::network::{ImportedNetwork, ScopedName, is_usable};
+use super::network::{ImportedNetwork, ScopedName, is_usable, joined};
 use super::records::can_be_written;
 use crate::import::facts::{Cite, ClientFact, MachineRef, RecordFact, ReservationFact};
 use crate::traffic::is_host_name;
@@ -34,7 +34,7 @@ impl ImportedNetwork {
     fn add_holders(&mut self, record: &RecordFact) {
         let mut addresses =
             Vec::from_iter(record.addresses.iter().copied().filter(|&it| is_usable(it)));
-        // A server goes by the address that its partners know.
+        // If it is a server's own record, that address comes first.
         addresses.sort_by_key(|&it| Some(it) != record.owner);
         match record.kind {
             NameKind::Group => return,
@@ -50,7 +50,7 @@ impl ImportedNetwork {
                 && !record.is_static
             {
                 let machine = self.machine(address);
-                // An owner that is not known is found later.
+
                 machine.owner = machine.owner.or(record.owner);
                 let node_type = record.node_type.filter(|_| !record.is_group());
                 machine.options.node_type = machine.options.node_type.or(node_type);
@@ -79,8 +79,9 @@ impl ImportedNetwork {
                     && self.server_of(*it).is_some()
             };
             if let Some(member) = last.into_iter().find(fits) {
-                self.claim_name(member, record.key(), true, &record.at);
-                if !record.addresses.contains(&member) {
+                if self.claim_name(member, record.key(), true, &record.at)
+                    && !record.addresses.contains(&member)
+                {
                     self.machine(member).guessed.insert("group_names", "WINS lists no members");
                 }
             }
@@ -111,9 +112,15 @@ impl ImportedNetwork {
     ) -> bool {
         let (address, name) = (self.first_address(address), key.0);
         let record = self.records.get(&key).filter(|it| it.is_active());
-        if record.is_some_and(|it| it.is_group() != is_group)
+        // Only groups with 1C get a list by registration.
+        let group = if name.suffix() == Suffix::DOMAIN_CONTROLLERS {
+            NameKind::InternetGroup
+        } else {
+            NameKind::Group
+        };
+        if record.is_some_and(|it| if is_group { it.kind != group } else { it.is_group() })
             || !can_be_written(&key)
-            || name.suffix() == Suffix::LOCAL_MASTER
+            || !is_kept_by_wins(name, is_group)
         {
             return false;
         }
@@ -271,12 +278,32 @@ impl ImportedNetwork {
             self.claim_name(address, (name, scope.clone()), is_group, &client.at);
         }
         client.name.iter().for_each(|name| self.call(address, name));
-        let machine = self.machine(address);
+        self.machine(address).is_server |= roles.intersects(SERVES);
+        self.add_settings(address, client);
+    }
+
+    fn add_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
+        let machine = self.machines.entry(address).or_default();
+        if let Some(said) = &client.options.wins {
+            match machine.options.wins.as_ref().zip(machine.settings_at.as_ref()) {
+                Some((known, by)) if said.iter().any(|it| !known.contains(it)) => {
+                    self.doubts.contradict(
+                        format_args!("WINS servers of {address}"),
+                        (&joined(known), by),
+                        (&joined(said), &client.at),
+                    )
+                }
+                None if client.at.line > 0 => {
+                    (machine.options.wins, machine.settings_at) =
+                        (Some(said.clone()), Some(client.at.clone()))
+                }
+                _ => {}
+            }
+        }
         machine.options = machine.options.or(&client.options);
         machine.by_dhcp = machine.by_dhcp.or(client.by_dhcp);
         machine.profile = machine.profile.or(client.profile).or(client.is_samba.then_some("samba"));
         machine.is_proxy |= client.is_proxy;
-        machine.is_server |= roles.intersects(SERVES);
         if machine.search.is_empty() {
             machine.search.clone_from(&client.search);
         }
@@ -310,6 +337,15 @@ impl ImportedNetwork {
                 ..ClientFact::default()
             });
         }
+    }
+}
+
+fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
+    match name.suffix() {
+        Suffix::LOCAL_MASTER => false,
+        Suffix::DOMAIN_MASTER => !is_group,
+        Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS => is_group,
+        _ => true,
     }
 }
 

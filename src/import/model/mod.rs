@@ -13,13 +13,13 @@ mod zones;
 pub(super) use network::*;
 pub(super) use subnets::{runs, without};
 
-use super::facts::Export;
+use super::facts::{Export, MachineRef};
 
 impl ImportedNetwork {
     /// Where sources contradict each other, the earlier one is believed.
     pub fn of(exports: &[Export]) -> ImportedNetwork {
         let mut network = ImportedNetwork::default();
-        network.has_database = exports.iter().flat_map(|it| &it.records).any(|it| !it.is_static);
+        network.has_database = exports.iter().any(Export::is_database);
         exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
         exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));
         for export in exports.iter().filter(|it| !it.lmhosts.is_empty()) {
@@ -29,8 +29,9 @@ impl ImportedNetwork {
         network.add_known_subnets(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
-        network.add_stand_ins();
+        network.add_stand_ins(exports);
         network.add_other_subnets();
+        network.drop_second_adapters();
         network.set_clients_up();
         network.add_group_members();
         network.account_for_records();
@@ -40,6 +41,11 @@ impl ImportedNetwork {
     }
 
     fn add_machines(&mut self, exports: &[Export]) {
+        // A server goes by the address that its partners know, whatever others it has.
+        let homes = exports.iter().filter_map(|it| it.database_of.as_ref());
+        homes
+            .filter(|it| matches!(it, MachineRef::Address(_)))
+            .for_each(|it| _ = self.locate(Some(it), "wins"));
         self.add_registrants();
         self.name_computers();
         let clients = || exports.iter().flat_map(|it| &it.clients);

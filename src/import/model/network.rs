@@ -21,7 +21,7 @@ pub type PartnerSettings = BTreeMap<&'static str, SettingValue>;
 pub struct ImportedNetwork {
     /// The databases as one.
     pub records: BTreeMap<ScopedName, RecordFact>,
-    /// Whether they have more than static mappings.
+    /// Whether any source is one.
     pub has_database: bool,
     pub machines: BTreeMap<Ipv4Addr, ImportedHost>,
     /// Whose the further addresses are.
@@ -56,6 +56,8 @@ pub struct ImportedHost {
     pub owner: Option<Ipv4Addr>,
     /// At first what is known of it; in the end what is typed in there, without what a lease brings.
     pub options: OptionFacts,
+    /// The file that lists its WINS servers.
+    pub settings_at: Option<Cite>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
@@ -227,6 +229,10 @@ impl ImportedHost {
 
     pub fn has_netbios(&self) -> bool {
         self.options.netbios != Some(false)
+    }
+
+    pub fn has_typed_servers(&self) -> bool {
+        self.has_netbios() && self.options.wins.iter().any(|it| !it.is_empty())
     }
 
     /// Whether it registers its computer name with this suffix.

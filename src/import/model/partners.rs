@@ -21,28 +21,16 @@ impl ImportedNetwork {
             return;
         }
         self.server(other);
-        let mut fact = fact.clone();
-        if let Some(SettingValue::Number(count)) =
-            fact.push.as_mut().and_then(|it| it.get_mut("after_changes"))
-            && !UPDATE_COUNTS.contains(count)
-        {
-            let nearest = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
-            self.doubts.guesses.push(format!(
-                "{}: notifies after {nearest} changes, the limit, instead of {count}",
-                fact.at
-            ));
-            *count = nearest;
-        }
         let server = self.servers.entry(own).or_default();
         // A capture shows some partners, a configuration all.
         let listed = server.partners_at.clone();
         server.partners_at = listed.clone().or((fact.at.line > 0).then(|| fact.at.clone()));
         for (all, settings) in
-            [(&mut server.pull_from, fact.pull), (&mut server.push_to, fact.push)]
+            [(&mut server.pull_from, &fact.pull), (&mut server.push_to, &fact.push)]
         {
             let Some(settings) = settings else { continue };
             let known = all.entry(other).or_default();
-            for (key, value) in settings {
+            for (key, &value) in settings {
                 let taken = *known.entry(key).or_insert(value);
                 if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
                     self.doubts.contradict(
@@ -55,9 +43,9 @@ impl ImportedNetwork {
         }
     }
 
-    pub(super) fn complete_partners(&mut self) {
-        let all = Vec::from_iter(self.live_servers());
-        for &own in &all {
+    /// A server whose partners are not known knows those who name it.
+    fn mirror_partners(&mut self) {
+        for own in Vec::from_iter(self.live_servers()) {
             let server = &self.servers[&own];
             let pulls = server.pull_from.keys().map(|&other| (other, false));
             for (other, pulls) in
@@ -71,6 +59,11 @@ impl ImportedNetwork {
                 }
             }
         }
+    }
+
+    pub(super) fn complete_partners(&mut self) {
+        self.mirror_partners();
+        let all = Vec::from_iter(self.live_servers());
         for &own in &all {
             let reached = self.sources_of(own);
             for owner in self.servers[&own].owners.clone().into_iter().flatten() {
@@ -90,6 +83,42 @@ impl ImportedNetwork {
                 && server.pull_from.is_empty()
             {
                 self.guess_pull(own, hub, "servers of one network usually replicate");
+            }
+        }
+    }
+
+    /// Gives each partner what its server says for all of them, and leaves out what is usual.
+    pub(super) fn settle_partner_settings(&mut self) {
+        for (address, server) in &mut self.servers {
+            let ways = [
+                (
+                    &mut server.pull_from,
+                    "pull_interval",
+                    "interval",
+                    SettingValue::Time(PULL_INTERVAL),
+                ),
+                (
+                    &mut server.push_to,
+                    "push_after_changes",
+                    "after_changes",
+                    SettingValue::Number(UPDATE_COUNT.into()),
+                ),
+            ];
+            for (partners, key_for_all, key, usual) in ways {
+                let for_all = server.settings.remove(key_for_all).map_or(usual, |it| it.1);
+                for (other, how) in partners {
+                    if let SettingValue::Number(count) = how.entry(key).or_insert(for_all)
+                        && !UPDATE_COUNTS.contains(count)
+                    {
+                        let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
+                        self.doubts.guesses.push(format!("{address} notifies {other} after {limit} changes, the limit, not {count}"));
+                        *count = limit;
+                    }
+                    how.retain(|own, value| match *value {
+                        SettingValue::Flag(on) => on != (*own == "on_start" && key == "interval"),
+                        value => (*own, value) != (key, usual),
+                    });
+                }
             }
         }
     }

@@ -9,6 +9,7 @@ use crate::wins::{WinsProfile, WinsVersion};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 impl ImportedNetwork {
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
@@ -39,6 +40,14 @@ impl ImportedNetwork {
             let address = self.invent("wins");
             self.server(address);
         }
+        self.give_owners(&homes);
+        self.complete_partners();
+        self.settle_partner_settings();
+        self.drop_impossible_settings();
+    }
+
+    /// A record without an owner is of the server whose file has it.
+    fn give_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
         for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
             for address in
@@ -48,8 +57,6 @@ impl ImportedNetwork {
                 machine.into_iter().for_each(|it| it.owner = it.owner.or(record.owner));
             }
         }
-        self.complete_partners();
-        self.drop_impossible_settings();
     }
 
     /// The server at an address, new if need be.
@@ -107,11 +114,8 @@ impl ImportedNetwork {
                 self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
             }
         };
-        // A script of static mappings is no whole database.
-        let is_whole = export.records.is_empty()
-            || export.records.iter().any(|it| !it.is_static || it.owner.is_some());
         let server = self.server(home);
-        if is_whole {
+        if export.is_database() {
             server.owners.get_or_insert_default().extend(owners.into_keys());
         }
         home
@@ -148,7 +152,7 @@ impl ImportedNetwork {
         if fact.is_samba {
             self.machine(address).profile = Some("samba");
         }
-        let owns = self.machines.values().any(|it| it.owner == Some(address));
+        let owns = fact.is_silent && self.machines.values().any(|it| it.owner == Some(address));
         let server = self.server(address);
         server.is_silent = fact.is_silent && server.owners.is_none() && !owns;
         server.persona_non_grata.extend(&fact.persona_non_grata);

@@ -38,12 +38,22 @@ impl ImportedNetwork {
         {
             self.add_subnet(scope.subnet, &scope.at);
         }
-        for client in exports.iter().flat_map(|it| &it.clients) {
-            for prefix in client.addresses.iter().filter_map(|it| it.1) {
-                // A broadcast address tells where a subnet ends, not where it begins.
-                if !self.overlapping(prefix).any(|it| it.prefix.broadcast() == prefix.broadcast()) {
-                    self.add_subnet(prefix, &client.at);
-                }
+        self.add_masks(exports);
+    }
+
+    /// A broadcast address tells where a subnet ends, not where it begins: of those with one end the widest
+    /// counts. Of others the narrowest, so that broadcasts never seem to reach further than they do.
+    fn add_masks(&mut self, exports: &[Export]) {
+        let clients = exports.iter().flat_map(|it| &it.clients);
+        let mut all =
+            Vec::from_iter(clients.flat_map(|client| {
+                client.addresses.iter().filter_map(|it| Some((it.1?, &client.at)))
+            }));
+        all.sort_by_key(|(prefix, _)| (prefix.broadcast(), prefix.bits()));
+        all.dedup_by_key(|(prefix, _)| prefix.broadcast());
+        for (prefix, at) in all {
+            if !self.overlapping(prefix).any(|it| it.prefix.broadcast() == prefix.broadcast()) {
+                self.add_subnet(prefix, at);
             }
         }
     }
@@ -149,6 +159,10 @@ impl ImportedNetwork {
                 .filter(|it| subnet.prefix.has_host(*it) && !taken.contains(it))
                 .or_else(|| free(subnet.prefix));
         }
+    }
+
+    /// A simulated host has one adapter in a subnet.
+    pub(super) fn drop_second_adapters(&mut self) {
         for (address, machine) in &mut self.machines {
             let subnet = |address: &Ipv4Addr| {
                 self.subnets.range(..=*address).next_back().map(|(network, _)| *network)

@@ -93,6 +93,7 @@ impl ImportedNetwork {
 }
 
 fn one_line(ExportRemark { at, why, text, .. }: &ExportRemark) -> String {
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
     format!("{at}: {why}{}{text}", if text.is_empty() { "" } else { ": " })
 }
 

@@ -24,20 +24,28 @@ impl ImportedNetwork {
             "Servers",
             servers.map(|it| self.server_row(it.template.hosts[0], &dhcp)).collect(),
         );
-        let mut odd: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
+        table(page, "Odd machines", self.odd_rows(entries));
+    }
+
+    fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
+        let mut odd: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for entry in entries {
-            entry
-                .oddities
-                .iter()
-                .for_each(|why| odd.entry(why).or_default().push(&entry.template.text));
+            let is_typed = entry.chapter != HostChapter::Servers
+                && self.machines[&entry.template.hosts[0]].has_typed_servers();
+            let typed = (is_typed && self.scopes().next().is_some())
+                .then_some("WINS is set by hand, not by DHCP");
+            for why in entry.oddities.iter().map(String::as_str).chain(typed) {
+                odd.entry(why).or_default().push(entry.template.text.clone());
+            }
+        }
+        let statics = self.servers.values().flat_map(|it| &it.statics).filter(|it| it.is_static);
+        for name in BTreeSet::from_iter(statics.map(|it| it.name.text())) {
+            odd.entry("static in WINS").or_default().push(name);
         }
         let mut odd = Vec::from_iter(odd);
+        // Further names are many, and each is a row.
         odd.sort_by_key(|(why, _)| why.contains('<'));
-        table(
-            page,
-            "Odd machines",
-            odd.into_iter().map(|(why, who)| [format!("{}: {why}", some_of(who))]).collect(),
-        );
+        odd.into_iter().map(|(why, who)| [format!("{}: {why}", some_of(who))]).collect()
     }
 
     fn ids(&self, all: impl IntoIterator<Item = Ipv4Addr>) -> String {

@@ -6,7 +6,7 @@ use crate::wire::NetbiosName;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 
-pub const COLUMNS: usize = 110;
+const COLUMNS: usize = 110;
 
 /// The text so far.
 #[derive(Default)]

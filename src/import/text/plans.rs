@@ -66,9 +66,12 @@ impl ImportedNetwork {
             ));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
             page.list("names", demand.names.iter().map(name_text));
-            let gap = SimDuration::from_millis(
-                (demand.every.secs() * 1000).div_ceil(demand.names.len() as u64),
-            );
+            let millis = (demand.every.secs() * 1000).div_ceil(demand.names.len() as u64);
+            let gap = SimDuration::from_millis(if millis > 10_000 {
+                millis - millis % 1000
+            } else {
+                millis
+            });
             page.set("every", text(gap.exactly()));
             page.set("law", text("fixed"));
             if demand.names.len() > 1 {
@@ -193,10 +196,7 @@ impl ImportedNetwork {
     }
 
     fn by_hand_steps(&self, at: SimDuration) -> Vec<String> {
-        let typed = self
-            .machines
-            .iter()
-            .filter(|(_, it)| it.has_netbios() && it.options.wins.iter().any(|it| !it.is_empty()));
+        let typed = self.machines.iter().filter(|(_, it)| it.has_typed_servers());
         let hosts = self.host_texts(typed.map(|it| *it.0)).map(|it| {
             step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = [] }}"))
         });

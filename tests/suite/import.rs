@@ -1,0 +1,221 @@
+//! `winstorm import`: what the scenario says, and what comes of it when it runs.
+
+mod any_sources;
+mod command;
+mod templates;
+
+use crate::lab;
+use crate::made_up::MadeUp;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm::explore::{RunOptions, run};
+use winstorm::import::facts::Export;
+use winstorm::import::{ImportedScenario, formats};
+use winstorm::measure::RunResult;
+use winstorm::scenario::load;
+use winstorm::sim::World;
+use winstorm::traffic::TrafficDigest;
+
+/// By name: whether it is static, and its addresses.
+type Held = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
+
+const DHCP: &str = "option netbios-name-servers 10.1.0.2, 10.1.0.3; default-lease-time 691200;
+option domain-name-servers 10.1.0.2; option domain-name \"corp.example\";
+subnet 10.2.0.0 netmask 255.255.255.0 { range 10.2.0.100 10.2.0.199; option routers 10.2.0.1; }";
+
+fn file(name: &str, text: &str) -> Export {
+    formats::read(name, text.as_bytes()).unwrap_or_else(|error| panic!("{name}: {error}"))
+}
+
+/// WINSDMP's list of records that are written `OWNER NAME SUFFIX ADDRESS`.
+fn dump(name: &str, records: &str) -> Export {
+    let line = |(version, record): (u32, &str)| {
+        let [owner, name, suffix, address] = Vec::from_iter(record.split_whitespace())[..] else {
+            panic!("{record}")
+        };
+        let kind = if suffix == "28" { 2 } else { 0 };
+        format!("{owner},\"{name:15}\",{suffix},17,{kind},0,0,{version},0,1800000000,1,{address}\n")
+    };
+    file(name, &String::from_iter((1..).zip(records.lines()).map(line)))
+}
+
+fn office() -> Vec<Export> {
+    let records = "10.1.0.2 DC 0 10.1.0.2
+        10.1.0.2 CORP 27 10.1.0.2
+        10.1.0.2 CORP 28 10.1.0.2
+        10.1.0.3 FILES 32 10.1.0.9
+        10.1.0.2 4711 0 10.3.0.7
+        10.1.0.2 PC01 0 10.2.0.150
+        10.1.0.2 PC02 0 10.2.0.151
+        10.1.0.2 PC07 0 10.2.0.120
+        10.1.0.2 ANNA 3 10.2.0.120";
+    vec![dump("a.txt", records), file("dhcpd.conf", DHCP)]
+}
+
+fn scenario(exports: &[Export]) -> String {
+    ImportedScenario::of(exports, &[]).toml
+}
+
+/// Without the breaks in comments.
+fn flowing(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace().filter(|word| *word != "#")).join(" ")
+}
+
+#[track_caller]
+fn says(text: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| {
+        assert!(flowing(text).contains(&flowing(part)), "`{part}` is not in\n{text}")
+    });
+}
+
+/// What each server holds when the plans begin.
+fn databases(text: &str) -> BTreeMap<Ipv4Addr, Held> {
+    let (plan, mut all) = (lab::plan(text), BTreeMap::new());
+    let mut look = |world: &World| {
+        for host in plan.host_refs().map(|host| world.host(host.id())) {
+            let Some(wins) = host.wins() else { continue };
+            let records = wins.core().names.iter().map(|it| {
+                let name = format!("{}.{}", it.name, it.scope.text());
+                (name.trim_end_matches('.').to_string(), (it.is_static(), it.addresses().collect()))
+            });
+            all.insert(host.address(), records.collect());
+        }
+    };
+    let options =
+        RunOptions { until: plan.impact_since, at_end: Some(&mut look), ..RunOptions::default() };
+    run("imported", &plan, options).expect("a run");
+    all
+}
+
+fn with_plan(text: &str, name: &str) -> RunResult {
+    let plan = load("imported", text, &[format!("vary.plan={name}")], &|_| Err(String::new()));
+    run("imported", &Arc::new(plan.unwrap_or_else(|it| panic!("{it}"))), RunOptions::default())
+        .expect("a run")
+}
+
+#[test]
+fn the_first_screen_has_sites_servers_and_odd_machines() {
+    let text = scenario(&office());
+    let screen = Vec::from_iter(text.lines().take(24)).join("\n");
+    says(
+        &screen,
+        &[
+            "10.2.0.0/24 3 machines, 3 by DHCP",
+            "dc 10.1.0.2 WINS, pulls from wins-1",
+            "primary controller of CORP",
+            "4711: the name cannot move to DNS",
+        ],
+    );
+    says(
+        &text,
+        &[
+            "[host.\"pc{01..02,07}\"]",
+            "nbt.role = \"pdc\"",
+            "\"10.3.0.0/24\" # guessed",
+            "# guessed, all of it",
+        ],
+    );
+}
+
+#[test]
+fn both_servers_come_to_hold_just_the_records() {
+    let exports = office();
+    let live = Held::from_iter(
+        exports[0]
+            .records
+            .iter()
+            .map(|it| (it.name.to_string(), (false, it.addresses.iter().copied().collect()))),
+    );
+    assert_eq!(Vec::from_iter(databases(&scenario(&exports)).into_values()), [live.clone(), live]);
+}
+
+#[test]
+fn each_plan_has_its_own_outcome() {
+    let text = scenario(&office());
+    let plans = [
+        ("as-it-is", 0),
+        ("switch-off", 4),
+        ("without-dc", 1),
+        ("option-44-first", 4),
+        ("dns-first", 0),
+        ("step-by-step", 0),
+        ("replacement", 0),
+    ];
+    for (plan, cut_off) in plans {
+        let impact = with_plan(&text, plan).impact.expect("an impact");
+        assert_eq!(impact.cut_off, cut_off, "{plan}");
+        let desks = impact.needs.iter().find(|it| it.who.starts_with("pc"));
+        let waits_for_two = desks.is_some_and(|it| it.after.took_ns > Some(9_000_000_000));
+        assert_eq!(waits_for_two, plan == "switch-off", "{plan}");
+    }
+}
+
+#[test]
+fn contradictions_name_both_sources() {
+    let other = dump("b.txt", "10.9.0.2 FILES 32 10.1.0.8\n10.9.0.2 TILL 0 10.2.0.150");
+    let dhcp = file("branch.conf", &DHCP.replace("10.1.0.3", "10.9.0.2"));
+    let text = scenario(&[office(), vec![other, dhcp]].concat());
+    says(
+        &text,
+        &[
+            "FILES<20>: 10.1.0.9 by a.txt:4 (taken), but 10.1.0.8 by b.txt:1",
+            "10.2.0.150 is PC01 by a.txt:6, but TILL by b.txt:2",
+            "by dhcpd.conf:3 and by branch.conf:3: two subnets with the same addresses",
+            "10.1.0.3 by dhcpd.conf:3 (taken), but 10.1.0.2, 10.9.0.2 by branch.conf:3",
+        ],
+    );
+    lab::plan(&text);
+}
+
+#[test]
+fn timers_and_partners_are_taken_and_other_lines_are_listed() {
+    let lines = [
+        "set namerecord renew=86400 extimeout=5",
+        "set pullparam interval=10800",
+        "add partner server=10.1.0.3 type=2",
+        "frobnicate all",
+        "twiddle",
+    ];
+    let script = lines.map(|it| format!("netsh wins server 10.1.0.2 {it}\n")).concat();
+    let text = scenario(&[office(), vec![file("s.txt", &script)]].concat());
+    says(
+        &text,
+        &[
+            "renewal_interval = \"1d\"",
+            "{ host = \"wins-1\", interval = \"3h\" }",
+            "s.txt:1: extinction_timeout = \"5s\" is beyond",
+            "Not understood ---- - s.txt:4:",
+            "frobnicate all - s.txt:5:",
+        ],
+    );
+    assert!(databases(&text).values().all(|held| held.contains_key("FILES<20>")));
+}
+
+#[test]
+fn a_capture_gives_the_demand_without_its_noise() {
+    let mut made = MadeUp::default();
+    made.register(20, "DESK#00").wins(20, "RARE#20", &[31]);
+    for _ in 0..5 {
+        made.wait(120_000).wins(20, "FILES#20", &[30]).wins(20, "WPAD#00", &[]);
+    }
+    let mut digest = TrafficDigest::default();
+    digest.capture("c.pcap", &mut &made.pcap()[..]).expect("a capture");
+    let text = scenario(&Export::of_traffic(&digest.finish()));
+    says(
+        &text,
+        &[
+            "hosts = [\"desk\"] names = [\"FILES#20\"] every = \"2min\"",
+            "names = [\"RARE#20\"] every = \"10min\"",
+        ],
+    );
+    assert!(!text.contains("WPAD") && !text.contains("all of it"), "{text}");
+    assert_eq!(lab::figure(&lab::run(&text), "lookup.success"), 100.0);
+}
+
+#[test]
+fn a_full_subnet_leaves_room_for_its_router() {
+    let records = String::from_iter((1..=254).map(|n| format!("10.1.0.2 PC{n} 32 10.2.0.{n}\n")));
+    let text = scenario(&[dump("a.txt", &records)]);
+    says(&text, &["\"10.2.0.0/23\"", "address = [\"10.2.0.1..10.2.0.254\"]"]);
+}

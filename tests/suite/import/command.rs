@@ -1,0 +1,35 @@
+//! The command, against a server of our own on the loopback device.
+
+use super::{databases, says};
+use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
+use std::fs;
+
+#[test]
+fn a_partner_gets_the_records_and_a_stranger_is_told_what_to_allow() {
+    let (folder, [own, partner, stranger, desk]) =
+        (Folder::new(), [241, 242, 243, 244].map(address));
+    let server = Server::start(own, &folder, &["--partner", &partner.to_string()]);
+    Client::new(desk, &server).register("LEDGER", 0x20);
+    let (out, port) = (folder.path().join("ours.toml"), server.replication().port());
+    let import = |code, from, more: &str| {
+        let line = format!("import --server {own} --port {port} --from {from} {more} --out");
+        expect_exit(
+            code,
+            &Vec::from_iter(
+                line.split_whitespace().map(String::from).chain([out.display().to_string()]),
+            ),
+        )
+    };
+    let written = || fs::read_to_string(&out).expect("a scenario");
+    let windows = format!("netsh wins server {own} add partner server={stranger} type=2");
+    says(
+        &import(4, stranger, ""),
+        &[&windows, &format!("objectClass: wreplPartner address: {stranger}")],
+    );
+    assert!(!out.exists());
+    says(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
+    assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [desk].into()));
+    says(&import(2, partner, ""), &["exists already"]);
+    let shown = import(0, partner, "--force --anonymous") + &written();
+    assert!(!shown.to_uppercase().contains("LEDGER"), "{shown}");
+}

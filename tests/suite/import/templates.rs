@@ -1,0 +1,34 @@
+//! The words with which a template says what real machines are like.
+
+use crate::lab;
+use winstorm::scenario::load;
+
+const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\n[host.'pc{1..2,7}']\non = 'lan'\n";
+const LOOKUPS: &str = "[workload.w.lookups]\nhosts = 'pc1'\nevery = '1min'\nin_turn = true\n";
+
+#[test]
+fn what_does_not_fit_is_refused() {
+    for (keys, message) in [
+        ("address = ['10.1.0.5..10.1.0.6']", "2 addresses for 3 hosts"),
+        ("address = ['10.1.0.5..10.1.0.8']", "4 addresses for 3 hosts"),
+        ("address = ['10.1.0.9..10.1.0.7']", "neither an address nor a range"),
+        ("nbt.suffixes = ['2']", "`2` is no suffix"),
+        (&format!("{LOOKUPS}names = ['pc2']"), "at a fixed pace only"),
+    ] {
+        let said = load("t", &format!("{THREE}{keys}"), &[], &|_| Err(String::new()))
+            .err()
+            .map(|it| it.to_string());
+        assert!(said.as_ref().is_some_and(|it| it.contains(message)), "{keys}: {said:?}");
+    }
+    assert_eq!(lab::plan(&format!("{THREE}user.pc3 = 'ANNA'")).notes.len(), 1);
+}
+
+#[test]
+fn names_in_turn_are_asked_equally_often() {
+    let text = format!(
+        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = '10min'\nuntil = '50min'"
+    );
+    for seed in 1..=3 {
+        assert_eq!(lab::figure(&lab::run_seed(&text, seed), "lookup.success"), 50.0);
+    }
+}
