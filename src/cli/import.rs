@@ -24,13 +24,13 @@ const START_LEN: u64 = 16;
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt --out ours.toml\n\
-                        Where sources contradict each other, servers go first, then files in their order, then \
+                        Where sources differ, servers go first, then files in their order, then \
                         captures.\n\
-                        Exit codes: 0 written, 2 a mistake in usage or a file that cannot be read, 4 a server \
+                        Exit codes: 0 written, 2 a mistake in usage or an unreadable file, 4 a server \
                         does not answer or refuses."
 )]
 pub(super) struct ImportArguments {
-    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones: each is known by its content.
+    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones, and others.
     #[arg(value_name = "FILE", required_unless_present = "server")]
     files: Vec<PathBuf>,
     /// A live WINS server, read by replication; nothing changes there. May be given several times.

@@ -1,9 +1,9 @@
 //! A living network becomes a scenario.
 //!
-//! Files (`formats`), pulls and captures (`observed`) become [`facts`]; `model` makes one network of them, and
-//! `text` writes it.
+//! Files (`formats`), pulls and captures (`observed`) become [`facts`]; `model` makes one network of
+//! them, and `text` writes it.
 //!
-//! Promised: the scenario loads; when it has settled, its servers hold the records of the sources but for those
+//! Promised: the scenario loads; once settled, its servers hold the records of the sources but for those
 //! that it lists; what no source says is marked as guessed. Not done: lines, firewalls, browsing.
 
 pub mod anonymous;

@@ -176,6 +176,7 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
         "add partner server=10.1.0.3 type=2",
         "frobnicate all",
         "twiddle",
+        "add partner server=10.1.0.77 type=1",
     ];
     let script = lines.map(|it| format!("netsh wins server 10.1.0.2 {it}\n")).concat();
     let text = scenario(&[office(), vec![file("s.txt", &script)]].concat());
@@ -187,6 +188,7 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
             "s.txt:1: extinction_timeout = \"5s\" is beyond",
             "Not understood ---- - s.txt:4:",
             "frobnicate all - s.txt:5:",
+            "10.1.0.77 only reads",
         ],
     );
     assert!(databases(&text).values().all(|held| held.contains_key("FILES<20>")));

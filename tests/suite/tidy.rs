@@ -116,6 +116,7 @@ const BANNED: [Ban; 12] = [
             ("serve/restore.rs", "a backup in the place of a database"),
             ("cli/chart.rs", "reads the folders of sweeps"),
             ("cli/files.rs", "where the paths of a command lead"),
+            ("cli/import.rs", "reads exports, writes the scenario"),
             ("cli/traffic.rs", "reads captures"),
             ("serve/copy.rs", "moves a copy to its place"),
             ("serve/platform.rs", "files of each system"),

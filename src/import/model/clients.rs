@@ -139,6 +139,7 @@ impl ImportedNetwork {
                 own.node_type = Some(NodeType::H);
             }
         }
+        own.wins.take_if(|it| is_server && it.is_empty());
         let is_made_up = machine.guessed.contains_key("address");
         let is_guessed = own.wins.is_none();
         // A capture shows some of its servers, in any order.
@@ -166,7 +167,11 @@ impl ImportedNetwork {
             machine.guessed.insert("nbt.servers", why);
         }
         let has_server = own.wins.iter().chain(&lease.wins).any(|it| !it.is_empty());
-        own.node_type.take_if(|it| !has_server || *it == lease.node_type.unwrap_or(NodeType::H));
+        // Beside servers that are typed in, only some versions heed the lease's node type (Q142042).
+        let told = lease.node_type.unwrap_or(NodeType::H);
+        let is_sure = own.wins.is_none() || told == NodeType::H;
+        own.node_type =
+            own.node_type.or(Some(told)).filter(|&it| has_server && !(is_sure && it == told));
         machine.is_proxy &= has_server;
         let is_as_told = machine.names.is_empty()
             || machine.scope == lease.netbios_scope.clone().unwrap_or_default();

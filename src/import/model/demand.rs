@@ -57,12 +57,12 @@ impl ImportedNetwork {
             BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
         let (domains, servers) =
             (Vec::from_iter(domains.into_iter().take(GUESSED_MAX)), self.infrastructure());
-        // Who has DNS finds his domain there, from Windows 2000 on; suffix 03 may be the mark of an older one.
+        // Who has DNS finds his domain there, from Windows 2000 on; suffix 03 may mark an older one.
         for (names, is_for_all) in
             [(self.likely_names(), true), (domains, self.dns_servers.is_empty())]
         {
             let asks = |it: &ImportedHost| {
-                (is_for_all || it.has_suffix(Suffix::MESSENGER))
+                (is_for_all || it.is_before_2000() || it.has_suffix(Suffix::MESSENGER))
                     && names
                         .iter()
                         .any(|name| it.computer.is_none_or(|own| own.base() != name.base()))

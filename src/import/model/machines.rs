@@ -162,7 +162,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// A machine may have several names. If they come from different sources or servers, they are two machines.
+    /// A machine may have several names. Those of different sources or servers are of two machines.
     pub(super) fn find_shared_addresses(&mut self) {
         for (address, machine) in &self.machines {
             let Some(computer) = machine.computer else { continue };

@@ -210,7 +210,10 @@ impl ImportedNetwork {
     pub fn options_at(&self, address: Ipv4Addr) -> OptionFacts {
         let machine = &self.machines[&address];
         let scope = self.scope_at(address).filter(|_| machine.is_leased());
-        scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options))
+        let all = scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options));
+        // These know no option that switches NetBIOS off.
+        let is_deaf = machine.is_before_2000() || machine.profile == Some("samba");
+        OptionFacts { netbios: if is_deaf { machine.options.netbios } else { all.netbios }, ..all }
     }
 
     /// The server with which a machine registers.
@@ -229,6 +232,10 @@ impl ImportedHost {
 
     pub fn has_netbios(&self) -> bool {
         self.options.netbios != Some(false)
+    }
+
+    pub fn is_before_2000(&self) -> bool {
+        matches!(self.profile, Some("wfw" | "w95" | "w98" | "nt35" | "nt351" | "nt40"))
     }
 
     pub fn has_typed_servers(&self) -> bool {

@@ -111,6 +111,11 @@ impl ImportedNetwork {
                         && addresses != record.addresses.iter().copied().collect()
                     {
                         "with other addresses: a host has one in a subnet, and registers all that it has"
+                    } else if !record.is_group()
+                        && addresses.len() > 1
+                        && addresses.iter().any(|it| self.servers.contains_key(it))
+                    {
+                        "of WINS servers with several adapters: perhaps with one address only"
                     } else if !record.is_group() && owner.is_some_and(|it| !servers.contains(&it)) {
                         "with another owner: their machines turn to another server first"
                     } else {

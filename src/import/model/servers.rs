@@ -30,6 +30,7 @@ impl ImportedNetwork {
             self.configure(server, fact);
             configured.extend((!fact.partners.is_empty() && fact.at.line > 0).then_some(server));
         }
+        self.drop_readers(&named);
         for address in named {
             if !self.servers.contains_key(&self.first_address(address)) {
                 self.server(address);
@@ -44,6 +45,30 @@ impl ImportedNetwork {
         self.complete_partners();
         self.settle_partner_settings();
         self.drop_impossible_settings();
+    }
+
+    /// A partner that only takes, and that is known in no other way, is a tool: as a rule this one.
+    fn drop_readers(&mut self, named: &[Ipv4Addr]) {
+        let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
+        let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.first_address(it)));
+        let is_notified =
+            |address: &Ipv4Addr| self.servers.values().any(|it| it.push_to.contains_key(address));
+        let readers = self.servers.iter().filter(|(address, it)| {
+            let is_known =
+                it.owners.is_some() || it.partners_at.is_some() || !it.settings.is_empty();
+            self.has_database
+                && !is_known
+                && !needed.contains(address)
+                && (is_notified(address) || !it.pull_from.is_empty())
+        });
+        for address in Vec::from_iter(readers.map(|it| *it.0)) {
+            self.servers.remove(&address);
+            self.servers.values_mut().for_each(|it| _ = it.push_to.remove(&address));
+            self.machine(address).purpose = Some("reader");
+            self.doubts
+                .guesses
+                .push(format!("the partner {address} only reads: it is no WINS server"));
+        }
     }
 
     /// A record without an owner is of the server whose file has it.

@@ -12,7 +12,6 @@ use crate::wire::{NetbiosName, Suffix};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-const BEFORE_2000: [&str; 6] = ["wfw", "w95", "w98", "nt35", "nt351", "nt40"];
 /// WINS servers that every version takes (Q870623).
 const USUAL_SERVERS_MAX: usize = 2;
 
@@ -253,7 +252,7 @@ impl ImportedHost {
         let more = some_of(self.unique_names().filter(|it| !is_usual(it)).map(shown));
         let all = [
             self.profile
-                .filter(|it| BEFORE_2000.contains(it))
+                .filter(|_| self.is_before_2000())
                 .map(|it| format!("{it}, older than Windows 2000")),
             self.computer
                 .filter(|it| !fits_dns(it.base()))

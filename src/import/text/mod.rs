@@ -17,6 +17,7 @@ use doubts::DoubtList;
 use hosts::{DomainIds, HostChapter, HostEntry};
 use page::{TomlPage, text};
 use plans::PlanTimes;
+use std::collections::BTreeSet;
 
 /// Items of a list of doubts that the summary has.
 const TOLD_MAX: usize = 5;
@@ -39,6 +40,8 @@ impl ImportedScenario {
         let (entries, doubts) = (network.entries(&domains), network.doubt_lists(exports, notes));
         let sources =
             Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
+        let mut seen = BTreeSet::new();
+        let files = exports.iter().map(|it| &it.file).filter(|file| seen.insert(*file));
         let mut page = TomlPage::default();
         let counts = [
             (network.machines.len(), "machine"),
@@ -48,7 +51,7 @@ impl ImportedScenario {
         page.comment(&format!(
             "{}; from {}.",
             joined(counts.map(|(n, what)| so_many(n as u64, what))),
-            some_of(&sources)
+            some_of(files)
         ));
         network.write_overview(&entries, &mut page);
         page.comment("");

@@ -212,7 +212,7 @@ impl ImportedNetwork {
         ))
     }
 
-    /// A record for each name that is asked for and that some zone lacks: in GlobalNames if the server can have it.
+    /// A record for each name that is asked for and that some zone lacks: if possible in GlobalNames.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = BTreeMap::new();
         for name in self

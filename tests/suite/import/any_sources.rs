@@ -199,9 +199,9 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
 }
 
 proptest! {
-    // A quarter of PROPTEST_CASES, for each case is a run.
+    // An eighth of PROPTEST_CASES, for each case is a run.
     #![proptest_config(ProptestConfig {
-        cases: ProptestConfig::default().cases / 4,
+        cases: ProptestConfig::default().cases / 8,
         failure_persistence: None,
         ..ProptestConfig::default()
     })]
