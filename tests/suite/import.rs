@@ -221,3 +221,13 @@ fn a_full_subnet_leaves_room_for_its_router() {
     let text = scenario(&[dump("a.txt", &records)]);
     says(&text, &["\"10.2.0.0/23\"", "address = [\"10.2.0.1..10.2.0.254\"]"]);
 }
+
+#[test]
+fn a_second_address_in_a_group_is_marked() {
+    let mut export = dump("a.txt", "10.1.0.2 DC 32 10.1.0.5\n10.1.0.2 CORP 28 10.1.0.5");
+    export.records[0].kind = winstorm::wins::NameKind::Multihomed;
+    export.records.iter_mut().for_each(|it| it.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
+    let text = scenario(&[export]);
+    says(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);
+    assert_eq!(databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)]["DC<20>"].1.len(), 2);
+}

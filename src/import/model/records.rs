@@ -110,7 +110,7 @@ impl ImportedNetwork {
                     if record.kind != NameKind::Group
                         && addresses != record.addresses.iter().copied().collect()
                     {
-                        "with other addresses: a host has one in a subnet, and registers all that it has"
+                        "with other addresses: a host has one in a subnet, and its first in groups"
                     } else if !record.is_group()
                         && addresses.len() > 1
                         && addresses.iter().any(|it| self.servers.contains_key(it))
@@ -140,10 +140,11 @@ impl ImportedNetwork {
         let mut all: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
         for (&address, machine) in &self.machines {
             let Some(server) = self.server_of(address) else { continue };
-            for name in machine.names.keys() {
+            for (name, is_group) in &machine.names {
                 let (servers, addresses) = all.entry((*name, machine.scope.clone())).or_default();
                 servers.insert(server);
-                addresses.extend(machine.more_addresses.iter().copied().chain([address]));
+                addresses.insert(address);
+                addresses.extend(machine.more_addresses.iter().filter(|_| !is_group));
             }
         }
         all
