@@ -124,7 +124,7 @@ fn mistakes_are_named() {
         (r"nbt.lmhosts = ['#INCLUDE etc\three']", "there is no `etc/three` or `three`"),
         ("nbt.scope = 'a..b'", "is no scope"),
         ("profile = 'xp', wins = true", "Windows XP has no WINS server"),
-        ("profile = 'samba', wins = true", "no WINS server is modelled for Samba"),
+        ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
     ] {
         write("case.toml", &format!("{SITE}host.desk = {{ on = 'office', {keys} }}"));
         let said =

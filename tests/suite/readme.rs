@@ -78,10 +78,33 @@ fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     shown
 }
 
+/// What the page's `import` and the sweep below it print of one plan.
+fn imported(plan: &str) -> String {
+    let (readme, folder) = (std::fs::read_to_string(README).unwrap(), tempfile::tempdir().unwrap());
+    let commands = readme.lines().skip_while(|line| !line.starts_with("winstorm import")).take(2);
+    let commands = Vec::from_iter(commands).join(" >/dev/null && ");
+    let commands = commands.replace(" docs/", concat!(" ", env!("CARGO_MANIFEST_DIR"), "/docs/"));
+    let script = format!(
+        r#"winstorm() {{ "$0" "$@"; }}; {commands} --vary plan={plan} --measure impact.slowed"#
+    );
+    let mut shell = std::process::Command::new("sh");
+    let output = shell
+        .current_dir(&folder)
+        .args(["-c", &script, env!("CARGO_BIN_EXE_winstorm")])
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let part = printed.split("\n\n").find(|part| part.starts_with(plan));
+    format!("{}\n", part.unwrap_or_else(|| panic!("{output:?}")))
+}
+
 /// The right content of a block below this marker.
 fn right(marker: &str) -> String {
     if let Some(file) = marker.strip_prefix("file: ") {
         return std::fs::read_to_string(file).expect(file);
+    }
+    if let Some(plan) = marker.strip_prefix("imported: ") {
+        return imported(plan);
     }
     if let Some(rest) = marker.strip_prefix("swept: ") {
         let mut parts = rest.split("; ");
@@ -101,14 +124,16 @@ fn commands_of_the_readme_are_understood() {
     for line in readme.lines() {
         let line = line.strip_prefix("cargo run --release --").or(line.strip_prefix("winstorm"));
         let words: Vec<&str> = line.unwrap_or_default().split_whitespace().collect();
-        let [command @ ("run" | "sweep"), file, options @ ..] = &words[..] else { continue };
+        let ["run" | "sweep", file, options @ ..] = &words[..] else { continue };
+        if file.starts_with("out/") {
+            continue; // `imported` makes it, and runs the command
+        }
         let given = |name: &str| -> Vec<String> {
             let pairs = options.windows(2).filter(|pair| pair[0] == name);
             pairs.map(|pair| pair[1].to_string()).collect()
         };
         let loaded = load_sweep(Path::new(file), &given("--set"), &given("--vary"));
         assert!(loaded.is_ok(), "{words:?}: {}", loaded.err().expect("mistakes"));
-        assert!(*command == "run" || !given("--out").is_empty(), "{words:?}");
         seen += 1;
     }
     assert!(seen >= 5, "{seen} commands");

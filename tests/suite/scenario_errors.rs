@@ -246,7 +246,8 @@ servers = ["wins-a"]
 error: unknown key `servers`
   case.toml:12:1
    12 | servers = ["wins-a"]
-      | ^^^^^^^ it belongs in `nbt`
+      | ^^^^^^^ did you mean `servers` in `nbt`?
+  `servers`: WINS servers, the primary first.
   a host takes: on, nbt, wins, profile, address, boot, also_on, service, registry, count, computer, names, user, group_names, boot_takes, clock, ...
 1 mistake in 1 file
 "#,
@@ -522,7 +523,7 @@ error: bad value `nt4` for `profile`
   case.toml:12:11
    12 | profile = "nt4"
       |           ^^^^^ no such word; did you mean `nt40`?
-  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
+  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, w7, w10, w11, w2019, w2022, w2025, vista, w8, w2008, w2012, w2016, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
 1 mistake in 1 file
 "#,
     );
@@ -1379,7 +1380,7 @@ error: bad value `nt4` for `profile`
   case.toml:15:8
    15 | cure = ["host.wins-a.profile=nt4"]
       |        ^^^^^^^^^^^^^^^^^^^^^^^^^^^ no such word; did you mean `nt40`?
-  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
+  write one of: nt40, w2k, w2k3, w95, w98, wfw, xp, samba, w7, w10, w11, w2019, w2022, w2025, vista, w8, w2008, w2012, w2016, nt351, nt35, nt40-sp0, nt40-sp1, nt40-sp2, nt40-sp3, nt40-sp4, nt40-sp5, nt40-sp6, nt351-sp0, nt351-sp1, nt351-sp2, nt351-sp3, nt351-sp4, nt351-sp5, nt35-sp0, nt35-sp1, nt35-sp2, nt35-sp3
 1 mistake in 1 file
 "#,
     );

@@ -422,7 +422,7 @@ fn mistakes_in_usage_are_pointed_at_and_nothing_runs() {
         assert!(stderr(&output).contains(said), "{arguments:?}:\n{}", stderr(&output));
         assert!(!out.exists(), "{arguments:?}: something was run");
     }
-    expect_code(2, &["sweep", file, "--seeds", "1..2"]);
+    expect_code(2, &["sweep", file, "--seeds", "1..2", "--shard", "1/2"]);
     expect_code(2, &["sweep", file, "--out", text(&out)]);
     expect_code(2, &["sweep", "Cargo.toml", "--seeds", "1", "--out", text(&out)]);
     // A file in the way of the folder is found before the runs, too.

@@ -570,3 +570,19 @@ fn a_service_can_start_later_than_its_host() {
     let off = "[[step]]\nat = \"2min\"\nshut_down = \"wins\"\n";
     assert!(!holds(&run(&(text("5min") + off)), "it"), "off before it came to that");
 }
+
+#[test]
+fn who_has_no_netbios_or_no_server_any_more_stays_so_after_a_restart() {
+    for step in ["netbios_off = 'ghost'", "set_wins_servers = { hosts = 'ghost', servers = [] }"] {
+        let result = run(&format!(
+            "{ONE_SERVER}step = [{{ at = '5min', {step} }}]
+             fault = [{{ at = '2h', lasts = '1min', reboot = 'ghost' }}]
+             [[expect]]
+             reach = 'gone'
+             from = '9h'
+             server_lacks = {{ server = 'wins', name = 'ghost' }}"
+        )
+        .replace("3h", "10h"));
+        assert_eq!(result.first_failure(), None, "{step}");
+    }
+}

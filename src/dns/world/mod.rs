@@ -24,7 +24,7 @@ pub static DNS: Protocol = Protocol {
     steps: zones::STEPS,
     other_words: &[
         (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
-        (&["search_list", "suffixes", "suffix_list"], &["search"]),
+        (&["search_list", "suffix_list"], &["search"]),
         (&["globalnames", "gnz"], &["global_names"]),
         (&["resolver"], &["dns"]),
     ],
