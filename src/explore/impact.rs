@@ -1,9 +1,9 @@
 //! Follows look-ups across a change, for [`Impact`].
 
-use crate::base::SimTime;
+use crate::base::{SimDuration, SimTime};
 use crate::measure::impact::{HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed};
 use crate::measure::lookups::{JUDGED, LookupResult};
-use crate::scenario::{Ended, GroupRef, HostRef, NamesWanted, Plan};
+use crate::scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan};
 use crate::wire::NetbiosName;
 use crate::wire::name_calls::LookupWay;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +11,9 @@ use std::net::Ipv4Addr;
 
 /// Of more hosts than this only the entry is named.
 const NAMED_MAX: usize = 3;
+
+/// A usual cache of a server, and behind it that of a client.
+const CACHES_HIDE: SimDuration = SimDuration::from_mins(30);
 
 pub(super) struct ImpactWatch {
     since: SimTime,
@@ -70,10 +73,19 @@ impl ImpactWatch {
         }
     }
 
-    pub fn end(self, plan: &Plan) -> Impact {
+    pub fn end(self, plan: &Plan, end: SimTime) -> Impact {
         let entries =
             BTreeMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
-        let mut impact = Impact { since_ns: self.since.0, ..Impact::default() };
+        let mut impact = Impact {
+            since_ns: self.since.0,
+            caveats: plan.impact_caveats.clone(),
+            ..Impact::default()
+        };
+        let steps =
+            plan.steps.iter().filter(|step| step.what.facts.of::<LooksUp>().next().is_none());
+        if end < steps.map(|step| step.at).fold(self.since, SimTime::max) + CACHES_HIDE {
+            impact.caveats.push(format!("the run ends less than {CACHES_HIDE} after the last change: caches may still hide damage"));
+        }
         let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
         for ((group, name), mut followed) in self.needs {
             let (hosts, worst) = (entries[&group], followed.worst(plan));
@@ -97,7 +109,14 @@ impl ImpactWatch {
                 touched.insert(host);
                 cut_off.extend((own.harm <= ImpactKind::Elsewhere).then_some(host));
             }
-            impact.lookups += need.after.asked;
+            impact.lookups += if need.before.is_in_vain()
+                && need.after.is_in_vain()
+                && need.harm() != Some(ImpactKind::Slower)
+            {
+                0
+            } else {
+                need.after.asked
+            };
             impact.needs.extend(need.harm().map(|_| need));
         }
         Impact {
@@ -118,7 +137,7 @@ impl FollowedNeed {
         before.asked += 1;
         before.missed += u64::from(!is_right);
         // The latest, because the first ones meet a network that is still starting.
-        if time_of(ended).is_some() && (is_right || before.missed == before.asked) {
+        if time_of(ended).is_some() && (is_right || before.is_in_vain()) {
             (before.took_ns, before.way) = (time_of(ended), ended.way.words().into());
         }
         self.led_to.extend(ended.found.iter().filter(|_| is_right && is_by_address));
@@ -140,7 +159,7 @@ impl FollowedNeed {
         }
         let slower = (took >= Some(self.before.took_ns.unwrap_or(0) + NOTICED_NS))
             .then_some(ImpactKind::Slower);
-        let harm = match self.before.asked > 0 && self.before.missed == self.before.asked {
+        let harm = match self.before.is_in_vain() {
             true => slower.or(missed.and(Some(ImpactKind::FailedBefore))),
             false => missed.or(slower),
         };

@@ -89,7 +89,7 @@ impl Measuring {
             self.damage.outage(outage);
         }
         let mut out = Readings {
-            impact: self.impact.take().map(|it| it.end(&self.plan)),
+            impact: self.impact.take().map(|it| it.end(&self.plan, end)),
             ..Readings::default()
         };
         if let Some(it) = out.impact.as_ref().filter(|it| it.lookups > 0) {

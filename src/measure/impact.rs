@@ -24,7 +24,9 @@ pub const NOTICED_NS: u64 = 1_000_000_000;
 pub struct Impact {
     /// When the change began, in nanoseconds since the start.
     pub since_ns: u64,
-    /// Look-ups that were judged since.
+    /// What its readers must know.
+    pub caveats: Vec<String>,
+    /// Look-ups that were judged since, but for those of names that had never been found.
     pub lookups: u64,
     /// Hosts that are cut off; of several runs the most in one. So are all figures of hosts.
     pub cut_off: u64,
@@ -101,16 +103,18 @@ pub enum ImpactKind {
     NotAsked,
 }
 
-impl NameNeed {
-    /// Whether it had been asked for before the change, and always in vain.
-    pub fn failed_before(&self) -> bool {
-        self.before.asked > 0 && self.before.missed == self.before.asked
+impl LookupSpell {
+    /// Whether the name was asked for, and always in vain.
+    pub fn is_in_vain(&self) -> bool {
+        self.asked > 0 && self.missed == self.asked
     }
+}
 
+impl NameNeed {
     /// What is to be said of it.
     pub fn harm(&self) -> Option<ImpactKind> {
         match self.worst.as_ref().map(|worst| worst.harm) {
-            Some(harm) if harm < ImpactKind::Slower && self.failed_before() => {
+            Some(harm) if harm < ImpactKind::Slower && self.before.is_in_vain() => {
                 Some(ImpactKind::FailedBefore)
             }
             None if self.after.asked == 0 => Some(ImpactKind::NotAsked),
@@ -146,7 +150,8 @@ impl NameNeed {
 impl Impact {
     /// The worst of several runs of one setting; `None` if there are none.
     pub fn of_all<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {
-        let mut all = Impact { since_ns: runs.clone().next()?.since_ns, ..Impact::default() };
+        let Impact { since_ns, caveats, .. } = runs.clone().next()?;
+        let mut all = Impact { since_ns: *since_ns, caveats: caveats.clone(), ..Impact::default() };
         let mut needs: BTreeMap<(&str, &str), (usize, NameNeed)> = BTreeMap::new();
         for run in runs.clone() {
             all.lookups = all.lookups.saturating_add(run.lookups);
@@ -162,15 +167,15 @@ impl Impact {
         let open =
             needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
         all.needs = open.map(|(_, need)| need).collect();
-        // A run in which nobody had asked before the change may have counted what others know to be old.
-        let hosts = |wanted: [ImpactKind; 2]| {
-            all.needs
-                .iter()
-                .filter(|it| it.harm().is_some_and(|harm| wanted.contains(&harm)))
-                .map(NameNeed::hosts)
-                .sum()
-        };
-        all.cut_off = all.cut_off.min(hosts([ImpactKind::NotFound, ImpactKind::Elsewhere]));
+        // The headline must fit the rows: each run may have hit other entries, and one in which nobody had
+        // asked before the change may have counted what others know to be old.
+        let mut entries: BTreeMap<&str, u64> = BTreeMap::new();
+        for need in all.lost() {
+            let most = entries.entry(&need.who).or_default();
+            *most = need.hosts().max(*most);
+        }
+        all.cut_off =
+            all.cut_off.clamp(entries.values().sum(), all.lost().map(NameNeed::hosts).sum());
         Some(all)
     }
 
@@ -198,10 +203,12 @@ impl Impact {
 
     /// How many names somebody is cut off from.
     pub fn names_lost(&self) -> usize {
-        let lost = self
-            .needs
+        BTreeSet::from_iter(self.lost().map(|need| &need.name)).len()
+    }
+
+    fn lost(&self) -> impl Iterator<Item = &NameNeed> {
+        self.needs
             .iter()
-            .filter(|need| need.harm().is_some_and(|harm| harm <= ImpactKind::Elsewhere));
-        BTreeSet::from_iter(lost.map(|need| &need.name)).len()
+            .filter(|need| need.harm().is_some_and(|harm| harm <= ImpactKind::Elsewhere))
     }
 }

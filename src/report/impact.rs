@@ -4,6 +4,7 @@ use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
 use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
 use crate::measure::impact::{Impact, ImpactKind, NameNeed};
+use crate::wire::name_calls::LookupWay;
 use serde::Serialize;
 
 /// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
@@ -14,10 +15,10 @@ const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
-const OVERVIEW: [&str; 4] = ["plan", "machines cut off", "from names", "others slowed"];
-const LEGEND: &str = "The most urgent first. since: from the change to the first such look-up; caches and leases \
-     hide it for a while. takes: the longest look-up now, and one before. Of several seeds the worst counts. \
-     Only names that the scenario's hosts ask for are judged.";
+const OVERVIEW: [&str; 4] = ["plan", "cut off", "from names", "slowed or interrupted"];
+const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the first such look-up; \
+     caches and leases hide it for a while. takes: the longest look-up now, and one before. \
+     Of several seeds the worst counts. Only names that the scenario's hosts ask for are judged.";
 
 /// Settings by name, each with what came of it; a single run has no name.
 pub(super) type Impacts = [(String, Impact)];
@@ -92,7 +93,7 @@ fn who(need: &NameNeed) -> String {
 
 fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
-    let ways = needs.iter().filter(|it| !it.failed_before()).map(|it| it.before.way.as_str());
+    let ways = needs.iter().filter(|it| !it.before.is_in_vain()).map(|it| it.before.way.as_str());
     let was = match in_order_once(ways.filter(|way| !way.is_empty())).join(" or ") {
         ways if ways.is_empty() => "not asked before".into(),
         ways => format!("was found by {ways}"),
@@ -100,10 +101,19 @@ fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
     match harm {
         ImpactKind::NotAsked => "not asked since, or its holder was off".into(),
         ImpactKind::FailedBefore => now.into(),
-        ImpactKind::Slower if needs[0].failed_before() => {
+        ImpactKind::Slower if needs[0].before.is_in_vain() => {
             "never found; waits longer for that".into()
         }
+        ImpactKind::Slower if was.ends_with(&format!("by {now}")) => {
+            format!("still found by {now}, after a time-out")
+        }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
+        ImpactKind::NotFound | ImpactKind::Interrupted
+            if now == LookupWay::NotInDns.words()
+                && was.contains(&format!(" {}", LookupWay::Dns.words())) =>
+        {
+            format!("{was}; {now} now")
+        }
         ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; {now}"),
     }
 }
@@ -188,10 +198,26 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     ]
 }
 
+/// What readers must know, each once, after the settings that it is true of unless that is all.
+fn caveats(all: &Impacts) -> Vec<String> {
+    let one = |caveat: &String| {
+        let plans = Vec::from_iter(
+            all.iter().filter(|(_, it)| it.caveats.contains(caveat)).map(|(plan, _)| &**plan),
+        );
+        let of = if plans.len() < all.len() {
+            format!(" ({})", plans.join(", "))
+        } else {
+            String::new()
+        };
+        format!("Mind{of}: {caveat}")
+    };
+    in_order_once(all.iter().flat_map(|(_, impact)| &impact.caveats)).into_iter().map(one).collect()
+}
+
 /// One setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
     let what = match (impact.lookups, impact.cut_off, impact.slowed) {
-        (0, ..) => "no look-up could be judged".into(),
+        (0, ..) => "NOT JUDGED: nobody has asked for a name that could be found".into(),
         (lookups, 0, 0) => format!("nothing breaks in {}", so_many(lookups, "look-up")),
         (_, 0, slowed) => format!("{} slowed or interrupted", so_many(slowed, "machine")),
         (_, hosts, _) => format!(
@@ -236,6 +262,9 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
         out.push('\n');
         table(out, OVERVIEW, &Vec::from_iter(all.iter().map(overview)), style);
     }
+    for caveat in caveats(all) {
+        *out += &format!("\n{}\n", style.paint(Paint::Open, &hanging(&caveat, 2, style.width)));
+    }
 }
 
 /// A table whose widest columns are wrapped until it fits.
@@ -274,6 +303,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
         return;
     }
     page.heading("What breaks");
+    caveats(all).iter().for_each(|caveat| page.paragraph("not-judged", caveat));
     if all.len() > 1 {
         let class =
             |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "fail" } else { "" };

@@ -100,7 +100,9 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     }
     faults(&mut out, result, style);
     steps(&mut out, result, style);
-    numbers(&mut out, result, style);
+    if !result.only_asks() {
+        numbers(&mut out, result, style);
+    }
     super::impact::text(&mut out, &result.impacts(), style);
     out.push('\n');
     files(&mut out, &extras.files, style);
@@ -431,7 +433,8 @@ pub(super) fn columns(text: &str) -> usize {
 
 /// Any text as it stands from column `indent` on: broken at spaces, its further lines indented.
 pub fn hanging(text: &str, indent: usize, width: usize) -> String {
-    wrap(one_line(text).split(' '), " ", width - indent).join(&format!("\n{:indent$}", ""))
+    wrap(one_line(text).split(' '), " ", width.saturating_sub(indent))
+        .join(&format!("\n{:indent$}", ""))
 }
 
 /// Joins items, breaking lines only between them: one longer than the width stays whole, so it can be copied.

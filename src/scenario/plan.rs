@@ -60,6 +60,8 @@ pub struct Plan {
     pub said: u64,
     /// The moment of the change whose impact is asked for.
     pub impact_since: Option<SimTime>,
+    /// What readers of that impact must know.
+    pub impact_caveats: Vec<String>,
     /// What a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

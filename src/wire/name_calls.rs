@@ -224,7 +224,7 @@ impl LookupWay {
             LookupWay::NoDnsSuffix => "no DNS suffix is set",
             LookupWay::NoDnsName => "it cannot be a DNS name",
             LookupWay::DnsSilent => "DNS does not answer",
-            LookupWay::NotInDns => "DNS does not have it",
+            LookupWay::NotInDns => "DNS lacks it",
         }
     }
 }

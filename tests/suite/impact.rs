@@ -13,7 +13,7 @@ use winstorm::scenario::load_sweep;
 /// One name for each thing that can come of stopping WINS, and `files`, which is well.
 const OFFICE: &str = "title = 'office'
 duration = '1h'
-impact.since = '20min'
+impact = { since = '20min', caveats = ['all is guessed'] }
 subnet = { servers = '10.1.0.0/24', office = '10.2.0.0/24' }
 router.core = { on = ['servers', 'office'] }
 domain.corp = 'CORP'
@@ -67,14 +67,14 @@ fn each_harm_is_told_in_the_order_of_urgency() {
     let (archive, worst) = (findings[2].1[0], findings[2].1[0].worst.as_ref().unwrap());
     assert_eq!(
         [&worst.named[0], &archive.before.way, &worst.way],
-        ["desk-2", "WINS", "DNS does not have it"]
+        ["desk-2", "WINS", "DNS lacks it"]
     );
     assert_eq!(archive.after.took_ns.unwrap() / 10_000_000, 675);
 }
 
 #[test]
 fn asking_changes_no_run_and_what_has_healed_cuts_nobody_off() {
-    assert_eq!(run(OFFICE).digest, run(&OFFICE.replace("impact.since = '20min'", "")).digest);
+    assert_eq!(run(OFFICE).digest, run(&OFFICE.replace("impact =", "#")).digest);
     let healed = impact(&format!("{OFFICE}[[step]]\nat = '35min'\nstart_wins = 'wins'"));
     assert_eq!((healed.cut_off, healed.slowed, healed.findings()[0].0), (0, 6, Interrupted));
     let unchanged = impact(&OFFICE.replace("stop_wins", "reload_cache"));
@@ -105,6 +105,15 @@ fn without_a_look_up_since_nothing_is_measured() {
 }
 
 #[test]
+fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_so() {
+    let lonely =
+        OFFICE.lines().filter(|line| !line.starts_with("workload") || line.contains("lonely"));
+    assert_eq!(impact(&Vec::from_iter(lonely).join("\n")).lookups, 0);
+    let late = impact(&OFFICE.replace("at = '20min'", "at = '55min'"));
+    assert_eq!([impact(OFFICE).caveats.len(), late.caveats.len()], [1, 2]);
+}
+
+#[test]
 fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
     let folder = tempfile::tempdir().unwrap();
     let plans = "[vary.plan]\nas-it-is.remove = 'step'\noff = {}";
@@ -132,6 +141,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
             "6 machines cut off from 4 names",
             "desk-{1..5}",
             "6.75 s",
+            "Mind: all is guessed",
         ] {
             assert!(text.contains(part), "no {part} in {text}");
         }

@@ -64,11 +64,18 @@ key("swarm", Table(&swarm::SWARM), "Each seed has only some families of the faul
 
 static IMPACT: Spec = spec(
     "an impact",
-    &[must(
-        "since",
-        Time,
-        "When the change begins: later look-ups are compared with earlier ones.",
-    )],
+    &[
+        must(
+            "since",
+            Time,
+            "When the change begins: later look-ups are compared with earlier ones.",
+        ),
+        key(
+            "caveats",
+            List(&Text),
+            "What readers of the table must know, such as what is guessed.",
+        ),
+    ],
 );
 
 const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name with a table \

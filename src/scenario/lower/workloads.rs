@@ -14,9 +14,8 @@ impl Build<'_> {
     pub(super) fn impact(&mut self) {
         let root = self.root;
         self.plan.impact_since = self.start(root.inner("impact"), "since");
-        if !self.plan.has_lookups() {
-            self.no_effect(root, "impact", "nobody looks a name up");
-        }
+        let caveats = root.inner("impact").items("caveats").iter();
+        self.plan.impact_caveats = caveats.filter_map(|node| Some(node.text()?.into())).collect();
     }
 
     pub(super) fn workloads(&mut self) {
