@@ -58,6 +58,9 @@ impl AuditText<'_> {
         let all = so_many(audit.clients.len() as u64, "client");
         let mut answer = match depend {
             _ if !audit.has_evidence() => "Nothing can be said of who depends on WINS".into(),
+            0 if unclear > 0 => {
+                format!("The capture cannot tell whether any of {all} depends on WINS")
+            }
             0 => format!("No dependence on WINS seen in {all}"),
             1 => format!("1 of {all} depends on WINS"),
             _ => format!("{} of {all} depend on WINS", grouped(depend)),

@@ -3,7 +3,7 @@
 use crate::base::{SimDuration, SimTime};
 use crate::measure::impact::{HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed};
 use crate::measure::lookups::{JUDGED, LookupResult};
-use crate::scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan};
+use crate::scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan, TakesUpTo};
 use crate::wire::NetbiosName;
 use crate::wire::name_calls::LookupWay;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +17,8 @@ const CACHES_HIDE: SimDuration = SimDuration::from_mins(30);
 
 pub(super) struct ImpactWatch {
     since: SimTime,
+    /// When the last step has reached everybody.
+    settled: SimTime,
     needs: BTreeMap<(GroupRef, NetbiosName), FollowedNeed>,
 }
 
@@ -24,11 +26,21 @@ pub(super) struct ImpactWatch {
 struct FollowedNeed {
     before: LookupSpell,
     after: LookupSpell,
+    is_judged: bool,
+    pasts: BTreeMap<HostRef, HostPast>,
     /// Where the name had led before the change.
     led_to: BTreeSet<Ipv4Addr>,
     harmed: BTreeMap<HostRef, HostHarm>,
     /// When a host that had missed the name last found it again.
     healed: SimTime,
+}
+
+/// How one host had fared before the change: those of an entry need not fare alike.
+#[derive(Copy, Clone, Default)]
+struct HostPast {
+    asked: u64,
+    has_found: bool,
+    took_ns: Option<u64>,
 }
 
 #[derive(Copy, Clone)]
@@ -54,15 +66,21 @@ impl ImpactWatch {
                 );
             }
         }
-        Some(ImpactWatch { since, needs })
+        let changes =
+            plan.steps.iter().filter(|step| step.what.facts.of::<LooksUp>().next().is_none());
+        let slow = plan.facts().map(|(at, TakesUpTo(time))| at + *time);
+        let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
+        Some(ImpactWatch { since, settled, needs })
     }
 
     pub fn looked_up(&mut self, plan: &Plan, ended: &Ended<'_>) {
         let (lookup, name) = (&ended.lookup, ended.name);
+        let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !JUDGED.contains(&lookup.answer) {
+            need.is_judged = false;
             return;
         }
-        let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
+        need.is_judged |= lookup.started >= self.settled && ended.way != LookupWay::Cache;
         // A host's address may change, and any member of a domain will do; else only the address says who is
         // meant.
         let is_by_address =
@@ -81,10 +99,11 @@ impl ImpactWatch {
             caveats: plan.impact_caveats.clone(),
             ..Impact::default()
         };
-        let steps =
-            plan.steps.iter().filter(|step| step.what.facts.of::<LooksUp>().next().is_none());
-        if end < steps.map(|step| step.at).fold(self.since, SimTime::max) + CACHES_HIDE {
-            impact.caveats.push(format!("the run ends less than {CACHES_HIDE} after the last change: caches may still hide damage"));
+        if end < self.settled + CACHES_HIDE {
+            impact.caveats.push(format!(
+                "the run is too short: caches or leases may hide damage until {}",
+                self.settled + CACHES_HIDE
+            ));
         }
         let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
         for ((group, name), mut followed) in self.needs {
@@ -101,6 +120,7 @@ impl ImpactWatch {
                 is_of_domain: name.suffix().is_of_domain(),
                 before: followed.before,
                 after: followed.after,
+                is_judged: followed.is_judged,
                 worst,
             };
             for (&host, own) in
@@ -109,14 +129,9 @@ impl ImpactWatch {
                 touched.insert(host);
                 cut_off.extend((own.harm <= ImpactKind::Elsewhere).then_some(host));
             }
-            impact.lookups += if need.before.is_in_vain()
-                && need.after.is_in_vain()
-                && need.harm() != Some(ImpactKind::Slower)
-            {
-                0
-            } else {
-                need.after.asked
-            };
+            let says_nothing = matches!(need.harm(), Some(ImpactKind::NotAsked))
+                || need.harm() == Some(ImpactKind::FailedBefore) && need.before.is_in_vain();
+            impact.lookups += if says_nothing { 0 } else { need.after.asked };
             impact.needs.extend(need.harm().map(|_| need));
         }
         Impact {
@@ -137,14 +152,27 @@ impl FollowedNeed {
         before.asked += 1;
         before.missed += u64::from(!is_right);
         // The latest, because the first ones meet a network that is still starting.
-        if time_of(ended).is_some() && (is_right || before.is_in_vain()) {
+        if time_of(ended).is_some() && (is_right || before.missed == before.asked) {
             (before.took_ns, before.way) = (time_of(ended), ended.way.words().into());
         }
+        let past = self.pasts.entry(HostRef(ended.lookup.client)).or_default();
+        *past = HostPast {
+            asked: past.asked + 1,
+            has_found: past.has_found || is_right,
+            took_ns: time_of(ended).or(past.took_ns),
+        };
         self.led_to.extend(ended.found.iter().filter(|_| is_right && is_by_address));
     }
 
     fn later(&mut self, ended: &Ended<'_>) {
         let (host, at, took) = (HostRef(ended.lookup.client), ended.lookup.started, time_of(ended));
+        // Who answered before and is right with another address tells of a machine that has moved.
+        if ended.lookup.answer == LookupResult::Right
+            && !self.led_to.is_empty()
+            && ended.way.words() == self.before.way
+        {
+            self.led_to.extend(ended.found);
+        }
         let is_same =
             self.led_to.is_empty() || ended.found.iter().any(|it| self.led_to.contains(it));
         let missed = match ended.lookup.answer {
@@ -157,9 +185,10 @@ impl FollowedNeed {
         if took > self.after.took_ns {
             (self.after.took_ns, self.after.way) = (took, ended.way.words().into());
         }
-        let slower = (took >= Some(self.before.took_ns.unwrap_or(0) + NOTICED_NS))
+        let past = self.pasts.get(&host).copied().unwrap_or_default();
+        let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
             .then_some(ImpactKind::Slower);
-        let harm = match self.before.is_in_vain() {
+        let harm = match self.before.is_in_vain() || past.asked > 1 && !past.has_found {
             true => slower.or(missed.and(Some(ImpactKind::FailedBefore))),
             false => missed.or(slower),
         };
@@ -186,12 +215,13 @@ impl FollowedNeed {
     }
 
     fn worst(&mut self, plan: &Plan) -> Option<HarmDone> {
-        // Who has not asked again is as well as his like, if nobody has missed the name since one of them
+        // Who has not asked again is as well as most of his like, if nobody has missed the name since they
         // healed.
+        let healed = self.harmed.values().filter(|own| own.harm == ImpactKind::Interrupted).count();
         let mut missing = Vec::from_iter(
             self.harmed.values_mut().filter(|own| own.harm <= ImpactKind::Elsewhere),
         );
-        if missing.iter().all(|own| own.last < self.healed) {
+        if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
             missing.iter_mut().for_each(|own| own.harm = ImpactKind::Interrupted);
         }
         let harm = self.harmed.values().map(|own| own.harm).min()?;

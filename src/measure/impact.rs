@@ -26,7 +26,7 @@ pub struct Impact {
     pub since_ns: u64,
     /// What its readers must know.
     pub caveats: Vec<String>,
-    /// Look-ups that were judged since, but for those of names that had never been found.
+    /// Look-ups that were judged since, but for those that say nothing of the change.
     pub lookups: u64,
     /// Hosts that are cut off; of several runs the most in one. So are all figures of hosts.
     pub cut_off: u64,
@@ -51,6 +51,9 @@ pub struct NameNeed {
     pub before: LookupSpell,
     /// Since.
     pub after: LookupSpell,
+    /// Whether more than a cache has answered since the last change, and the holder was on when last asked
+    /// for.
+    pub is_judged: bool,
     /// The worst that has come of the change for any of the hosts.
     pub worst: Option<HarmDone>,
 }
@@ -99,27 +102,25 @@ pub enum ImpactKind {
     Slower,
     /// It was never found before the change either.
     FailedBefore,
-    /// Nobody has asked since: nothing is known.
+    /// Nothing is known: see [`NameNeed::is_judged`].
     NotAsked,
 }
 
 impl LookupSpell {
-    /// Whether the name was asked for, and always in vain.
+    /// Whether the name was always asked for in vain. Once proves nothing: the network may have been
+    /// starting.
     pub fn is_in_vain(&self) -> bool {
-        self.asked > 0 && self.missed == self.asked
+        self.asked > 1 && self.missed == self.asked
     }
 }
 
 impl NameNeed {
     /// What is to be said of it.
     pub fn harm(&self) -> Option<ImpactKind> {
-        match self.worst.as_ref().map(|worst| worst.harm) {
-            Some(harm) if harm < ImpactKind::Slower && self.before.is_in_vain() => {
-                Some(ImpactKind::FailedBefore)
-            }
-            None if self.after.asked == 0 => Some(ImpactKind::NotAsked),
-            harm => harm,
-        }
+        self.worst
+            .as_ref()
+            .map(|worst| worst.harm)
+            .or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
     /// How many hosts that is true of.
@@ -167,15 +168,13 @@ impl Impact {
         let open =
             needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
         all.needs = open.map(|(_, need)| need).collect();
-        // The headline must fit the rows: each run may have hit other entries, and one in which nobody had
-        // asked before the change may have counted what others know to be old.
+        // The headline must fit the rows: each run may have hit other entries.
         let mut entries: BTreeMap<&str, u64> = BTreeMap::new();
         for need in all.lost() {
             let most = entries.entry(&need.who).or_default();
             *most = need.hosts().max(*most);
         }
-        all.cut_off =
-            all.cut_off.clamp(entries.values().sum(), all.lost().map(NameNeed::hosts).sum());
+        all.cut_off = all.cut_off.max(entries.values().sum());
         Some(all)
     }
 

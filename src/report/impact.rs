@@ -4,7 +4,6 @@ use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
 use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
 use crate::measure::impact::{Impact, ImpactKind, NameNeed};
-use crate::wire::name_calls::LookupWay;
 use serde::Serialize;
 
 /// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
@@ -13,6 +12,9 @@ const PAGE_ROWS_MAX: usize = 300;
 /// Entries of hosts, and names, in one row there.
 const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
+
+/// Moments are told in whole minutes: beginnings rounded down, ends up.
+const MINUTE_NS: u64 = 60_000_000_000;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
 const OVERVIEW: [&str; 4] = ["plan", "cut off", "from names", "slowed or interrupted"];
@@ -93,14 +95,19 @@ fn who(need: &NameNeed) -> String {
 
 fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
-    let ways = needs.iter().filter(|it| !it.before.is_in_vain()).map(|it| it.before.way.as_str());
+    let ways = needs
+        .iter()
+        .filter(|it| it.before.missed < it.before.asked)
+        .map(|it| it.before.way.as_str());
     let was = match in_order_once(ways.filter(|way| !way.is_empty())).join(" or ") {
-        ways if ways.is_empty() => "not asked before".into(),
+        ways if ways.is_empty() => "not seen before".into(),
         ways => format!("was found by {ways}"),
     };
     match harm {
-        ImpactKind::NotAsked => "not asked since, or its holder was off".into(),
-        ImpactKind::FailedBefore => now.into(),
+        ImpactKind::NotAsked => {
+            "not asked since the last change, but for caches; or its holder is off".into()
+        }
+        ImpactKind::FailedBefore => format!("no answer, or a wrong one ({now})"),
         ImpactKind::Slower if needs[0].before.is_in_vain() => {
             "never found; waits longer for that".into()
         }
@@ -108,13 +115,7 @@ fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
             format!("still found by {now}, after a time-out")
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
-        ImpactKind::NotFound | ImpactKind::Interrupted
-            if now == LookupWay::NotInDns.words()
-                && was.contains(&format!(" {}", LookupWay::Dns.words())) =>
-        {
-            format!("{was}; {now} now")
-        }
-        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; {now}"),
+        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now: {now}"),
     }
 }
 
@@ -169,7 +170,7 @@ fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
             .map(|it| it.last_ns)
             .max()
             .filter(|_| harm == ImpactKind::Interrupted)
-            .map(|at| format!(", until {}", after(at))),
+            .map(|at| format!(", until {}", after(at.saturating_add(MINUTE_NS)))),
     );
     let time = |nanos: Option<u64>| nanos.map_or("-".into(), |nanos| duration(seconds(nanos)));
     let [now, before] = [
@@ -217,7 +218,7 @@ fn caveats(all: &Impacts) -> Vec<String> {
 /// One setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
     let what = match (impact.lookups, impact.cut_off, impact.slowed) {
-        (0, ..) => "NOT JUDGED: nobody has asked for a name that could be found".into(),
+        (0, ..) => "NOT JUDGED: no look-up says anything of the change".into(),
         (lookups, 0, 0) => format!("nothing breaks in {}", so_many(lookups, "look-up")),
         (_, 0, slowed) => format!("{} slowed or interrupted", so_many(slowed, "machine")),
         (_, hosts, _) => format!(
@@ -225,6 +226,15 @@ fn title((plan, impact): &(String, Impact)) -> String {
             so_many(hosts, "machine"),
             so_many(impact.names_lost() as u64, "name")
         ),
+    };
+    let open = in_order_once(
+        impact.needs.iter().filter(|it| it.harm() == Some(ImpactKind::NotAsked)).map(|it| &it.name),
+    );
+    let what = match open.len() as u64 {
+        count @ 1.. if impact.lookups > 0 => {
+            format!("{what}; {} not judged", so_many(count, "name"))
+        }
+        _ => what,
     };
     let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
     format!("{plan}since {}: {what}", clock(seconds(impact.since_ns)))

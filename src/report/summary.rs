@@ -415,6 +415,9 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
         let indent = 7 + columns(folder) + 3;
         let names = match names.len() {
             ..=6 => hanging(&names.join(", "), indent, style.width.max(indent + 30)),
+            many if names[0].ends_with(".html") => {
+                format!("{} and {} more files", names[0], many - 1)
+            }
             many => format!("{many} files"),
         };
         out.push_str(&format!("{label}  {folder}/  {names}\n"));

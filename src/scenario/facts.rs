@@ -36,3 +36,6 @@ pub struct LooksUp;
 
 /// The hosts of a workload want these names again and again.
 pub struct NamesWanted(pub Vec<crate::wire::NetbiosName>);
+
+/// What a step changes may need so long to reach everybody.
+pub struct TakesUpTo(pub crate::base::SimDuration);

@@ -56,7 +56,7 @@ pub use entry::EntryRef;
 pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub(crate) use explain::{Words, amounts, changes, data_of, host_row, value_name};
 pub use explain::{explain, hosts_by_name, hosts_in_words};
-pub(crate) use facts::{Boots, Edits, LooksUp, Moves, NamesWanted};
+pub(crate) use facts::{Boots, Edits, LooksUp, Moves, NamesWanted, TakesUpTo};
 pub(crate) use fault::{Fault, off_already};
 pub use fault::{FaultPlan, FaultSchedule};
 pub(crate) use glance::Glance;

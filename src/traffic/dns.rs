@@ -141,6 +141,8 @@ impl DnsListener {
         let (head, server) = (message.metadata, *packet.from.ip());
         let is_final = matches!(head.response_code, ResponseCode::NoError | ResponseCode::NXDomain);
         if is_final && !(head.truncation && message.answers.is_empty()) {
+            // The last word counts: a record that has gone stands in for nothing.
+            question.answers.addresses = Default::default();
             question.answers.answer(server, message.answers.iter().filter_map(address_in));
         }
         let key = name_key(server, short_name(&question.name));

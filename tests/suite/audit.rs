@@ -49,6 +49,10 @@ fn a_name_is_judged_by_who_else_answers_it() {
     for (wins, dns, verdict) in cases {
         assert_eq!(verdicts(|net| net.dns(10, ERP, dns).wins(10, "ERP#20", wins)), verdict);
     }
+    assert_eq!(
+        verdicts(|net| net.dns(10, ERP, &[5]).dns(10, ERP, &[]).wins(10, "ERP#20", &[5])),
+        "only-wins"
+    );
     assert_eq!(verdicts(|net| net.dns(11, ERP, &[5]).wins(10, "ERP#20", &[5])), "only-wins");
     assert_eq!(verdicts(|net| net.dns(10, ERP, &[5]).wins(10, "ERP#1A", &[5])), "netbios-only");
     assert_eq!(verdicts(|net| net.query(DESK, WINS, "ERP#20")), "no-answer-seen");

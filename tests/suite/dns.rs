@@ -285,6 +285,23 @@ fn an_update_reaches_a_server_of_the_zone_that_was_away() {
 }
 
 #[test]
+fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
+    let more = format!(
+        "{WINS}{DNS}[domain]\ncorp = 'CORP'\nother = 'OTHER'
+         [host.dc]\non = 'servers'\nprofile = 'w2019'\nnbt = {{ domain = 'corp', role = 'pdc' }}\n{DNS}
+         [host.far]\non = 'servers'\naddress = '10.1.0.88'
+         nbt = {{ domain = 'other', role = 'pdc', servers = ['wins'] }}"
+    );
+    let text =
+        with_desk("w11", &more).replace("a = 'b'", "a = 'dc', '_ldap._tcp.dc._msdcs' = 'dc'");
+    let moves = step("2min", "roam = { host = 'dc', to = 'servers', address = '10.1.0.77' }");
+    let locates =
+        (asks("6min", "CORP#1C") + &asks("7min", "OTHER#1C")).replace(" }", ", by = 'locator' }");
+    let result = run(&[text, moves, asks("5min", "A#20"), locates].concat());
+    assert_eq!((&*found(&result), figure(&result, "lookup.success")), ("77 77 88", 100.0));
+}
+
+#[test]
 fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
     comes_to("3 0", "w11", DNS, "CLASH#20");
     let text = with_desk("w11", DNS)

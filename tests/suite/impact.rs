@@ -19,7 +19,8 @@ router.core = { on = ['servers', 'office'] }
 domain.corp = 'CORP'
 host.wins = { on = 'servers', wins.statics = [{ name = 'TWO', addresses = ['10.9.0.1'] }] }
 host.dns = { on = 'servers',
-    dns_server.zones = [{ name = 'c.example', records = { two = '10.9.0.2', files = '10.1.0.9' } }] }
+    dns_server.zones = [{ name = 'c.example', ttl = '10min',
+    records = { two = '10.9.0.2', files = '10.1.0.9' } }] }
 host.files = { on = 'servers', address = '10.1.0.9',
     nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }
 host.archive = { on = 'servers', nbt.servers = ['wins'] }
@@ -111,6 +112,48 @@ fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_
     assert_eq!(impact(&Vec::from_iter(lonely).join("\n")).lookups, 0);
     let late = impact(&OFFICE.replace("at = '20min'", "at = '55min'"));
     assert_eq!([impact(OFFICE).caveats.len(), late.caveats.len()], [1, 2]);
+}
+
+/// What comes of these steps for four desks that ask for `name` every minute.
+fn desks(name: &str, more: &str) -> Vec<(winstorm::measure::impact::ImpactKind, u64)> {
+    let network = OFFICE
+        .split("workload")
+        .next()
+        .unwrap()
+        .replace("'desk-{1..5}'", "'desk-{1..4}'")
+        .replace("10min", "1d");
+    let asks = format!(
+        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', from = '5min' }}"
+    );
+    let impact = impact(&format!("{network}{asks}\n{more}"));
+    impact.findings().iter().map(|(harm, all)| (*harm, all[0].hosts())).collect()
+}
+
+#[test]
+fn what_a_run_cannot_know_is_not_called_well() {
+    let step = |what: &str| format!("[[step]]\nat = '20min'\n{what}\n");
+    let (stop, open) = (&step("stop_wins = 'wins'"), [(NotAsked, 4)]);
+    assert_eq!(desks("'files'", stop), open, "caches answer to the end");
+    assert_eq!(desks("'files', cache = false", stop), []);
+    assert_eq!(desks("'old', cache = false", &step("shut_down = 'old'").replace("20", "25")), open);
+    let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', range = '10.2.0.99' }] }\n";
+    let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
+    assert_eq!(desks("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
+}
+
+#[test]
+fn a_name_is_judged_by_its_machine_and_a_host_by_its_own_past() {
+    let step = |at: &str, what: &str| format!("[[step]]\nat = '{at}'\n{what}\n");
+    let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], nbt.servers = ['wins'] }\n".to_string();
+    assert_eq!(
+        desks("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
+        [(NotFound, 4)]
+    );
+    let moves = step("20min", "roam = { host = 'db', to = 'office' }");
+    assert_eq!(desks("'SQL#20'", &(sql + &moves)), [(Interrupted, 4)]);
+    let never = step("1min", "set_wins_servers = { hosts = 'desk-1', servers = [] }");
+    assert_eq!(desks("'old'", &never), [(FailedBefore, 1)]);
+    assert_eq!(desks("'old'", &(never + &step("20min", "stop_wins = 'wins'"))), [(NotFound, 3)]);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::scenario::document::{Entry, Item, Table, Toml};
 use crate::scenario::grammar::Kind::*;
 use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::{Worded, words};
-use crate::scenario::{Build, HostProfile, Installed, Step, Word, values, word};
+use crate::scenario::{Build, HostProfile, Installed, Step, TakesUpTo, Word, values, word};
 use crate::sim::Desk;
 use crate::wire::name_service::NodeType;
 use std::net::Ipv4Addr;
@@ -116,12 +116,15 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
         let cluster = serves.clustered.and(build.plan.cluster_of(host));
         let is_clustered = cluster.is_some();
         let hosts = cluster.map_or(vec![host], |cluster| cluster.hosts.clone());
-        let scopes = Vec::from_iter(serves.scopes.iter().map(|(_, scope)| scope.subnet));
+        let scopes =
+            Vec::from_iter(serves.scopes.iter().map(|(_, scope)| (scope.subnet, scope.lease)));
         let scope = table
             .get("subnet")
             .and_then(|node| build.subnet(node))
             .map(|on| scope_subnet(build, on));
-        if scope.is_some_and(|scope| !scopes.contains(&scope)) {
+        let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
+        let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
+        if scope.is_some() && changed.count() == 0 {
             build.mistake(table.span("subnet"), format!("`{name}` has no scope for this subnet"));
         } else if scope.is_some() && is_clustered {
             build.mistake(
@@ -144,14 +147,18 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             build.mistake(entry.key_span, error.to_string());
             return None;
         }
-        Some(Step::new(format!("{name}: DHCP says{there} {}", in_words(table)), move |stage| {
-            let set = |server: &mut ServerService, desk: &mut Desk<'_>| {
-                server.set_options(&options, scope, desk)
-            };
-            if !hosts.iter().any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true)) {
-                stage.remark("no server takes it");
-            }
-        }))
+        Some(
+            Step::new(format!("{name}: DHCP says{there} {}", in_words(table)), move |stage| {
+                let set = |server: &mut ServerService, desk: &mut Desk<'_>| {
+                    server.set_options(&options, scope, desk)
+                };
+                if !hosts.iter().any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true))
+                {
+                    stage.remark("no server takes it");
+                }
+            })
+            .tells(TakesUpTo(renewal)),
+        )
     },
 )];
 

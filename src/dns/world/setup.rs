@@ -3,7 +3,7 @@
 use super::client::{ResolverService, open_ports};
 use super::server::DnsService;
 use super::words::KEYS;
-use super::zones::{names_given, short_names};
+use super::zones::{names_given, note_aliases, short_names};
 use crate::dns::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
 use crate::measure::definition::Needs;
 use crate::measure::figures::so_many;
@@ -119,6 +119,7 @@ fn promise_names(plan: &mut WorldPlan) {
             );
         }
     }
+    note_aliases(plan, &given);
     plan.parts.of_mut().append(&mut given);
 }
 

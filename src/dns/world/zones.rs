@@ -4,7 +4,7 @@ use super::server::DnsService;
 use super::words::CHANGE;
 use crate::dns::{DnsName, DnsServerConfig, Zone, ZoneData};
 use crate::measure::figures::some_of;
-use crate::nbt::world::promised::Given;
+use crate::nbt::world::promised::{AliasOf, Given};
 use crate::scenario::document::{Item, Span, Table};
 use crate::scenario::grammar::{Kind, key};
 use crate::scenario::{Build, HostProfile, HostRef, Step, Word, WorldPlan, away, table_word};
@@ -191,6 +191,7 @@ fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let says =
         format!("{}: zone {}: {changes}", build.words().hosts(&servers), table.text("zone")?);
     let given = names_given(&build.plan, &records);
+    note_aliases(&mut build.plan, &given);
     let step = Step::at_each(&servers, says, away, move |host, stage| {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
@@ -241,10 +242,9 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
             ZoneData::Alias(to) => {
                 let computer = to.label().as_str().to_uppercase();
                 Vec::from_iter(
-                    plan.hosts
-                        .iter()
-                        .filter(|it| it.computer == computer)
-                        .map(|it| Err(it.address)),
+                    plan.host_refs()
+                        .filter(|it| plan.hosts[it.index()].computer == computer)
+                        .map(Ok),
                 )
             }
         };
@@ -253,6 +253,13 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
         );
     }
     given
+}
+
+/// A name that DNS gives to a host stands in no table of NetBT.
+pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[Given]) {
+    plan.parts
+        .of_mut()
+        .extend(given.iter().filter_map(|Given(name, _, by)| Some(AliasOf(*name, by.ok()?))));
 }
 
 /// The two NetBIOS names that DNS can stand in for.

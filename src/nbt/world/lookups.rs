@@ -14,7 +14,7 @@ use crate::scenario::grammar::{Key, Spec, key, must, spec};
 use crate::scenario::parameters::{Worded, word_of};
 use crate::scenario::{
     Build, HostRef, LooksUp, NamesWanted, Next, Probe, Source, Stage, Step, Word, WorkPace,
-    Workload, away, table_word, word,
+    Workload, WorldPlan, away, table_word, word,
 };
 use crate::sim::{Life, World};
 use crate::wire::Suffix;
@@ -143,6 +143,20 @@ fn program(
     Some(by)
 }
 
+/// Whether a host knows that a domain's short name means its DNS domain. Of another it has the short name
+/// only.
+fn is_own_domain(plan: &WorldPlan, host: HostRef, target: LookupTarget) -> bool {
+    let (asked, own) = (target.name.text(), plan.nbt_of(host).and_then(|nbt| nbt.domain));
+    let suffix = plan.resolver_of(host).and_then(|it| it.domain.as_ref());
+    match own {
+        Some(_) => plan.domain_name(own) == asked,
+        None => {
+            suffix.is_some_and(|it| it.label().as_str().eq_ignore_ascii_case(&asked))
+                || plan.domains().iter().all(|it| it.workgroup || it.netbios == asked)
+        }
+    }
+}
+
 /// Why a host looks nothing up.
 fn finds_nothing(host: HostRef, world: &World) -> Option<&'static str> {
     let has_resolver = world.host(host.id()).service::<ResolverService>().is_some();
@@ -243,6 +257,9 @@ impl Stage<'_> {
         if self.plan.resolver_of(client).is_some()
             && !self.world.host(client.id()).address().is_unspecified()
         {
+            let by = by.filter(|&by| {
+                by != AskingProgram::Locator || is_own_domain(self.plan, client, target)
+            });
             let by = by.unwrap_or(match target.name.suffix() {
                 Suffix::SERVER => AskingProgram::Smb,
                 Suffix::WORKSTATION => AskingProgram::Sockets,

@@ -33,6 +33,10 @@ pub struct NamesAsked(pub Vec<LookupTarget>);
 #[derive(Debug)]
 pub struct Given(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
 
+/// A name stands for a host, wherever that is, without being in its table. A part of the plan.
+#[derive(Debug)]
+pub struct AliasOf(pub NetbiosName, pub HostRef);
+
 /// Somebody deletes a record or gives the name up.
 pub struct GivenUp(pub NetbiosName);
 
@@ -41,6 +45,8 @@ pub struct GivenUp(pub NetbiosName);
 pub struct Holders {
     /// Hosts that claim it, in plan order.
     pub hosts: Vec<HostRef>,
+    /// Those of them that it is only an alias of.
+    pub aliased: Vec<HostRef>,
     /// Addresses it is given by hand, and from when to when: machines that the scenario does not have, or
     /// software that registers names of its own.
     pub addresses: Vec<(Ipv4Addr, SimTime, SimTime)>,
@@ -96,6 +102,9 @@ impl Plan {
                 Err((address, from)) => holders.addresses.push((address, from, SimTime::MAX)),
             }
         });
+        for AliasOf(name, host) in self.parts.of() {
+            found.entry(*name).and_modify(|holders| holders.aliased.push(*host));
+        }
         for (at, GivenUp(name)) in self.facts() {
             // Whoever deletes a record, or gives a name up, does not count on an answer from then on.
             let holders = found.get_mut(name).map(|holders| &mut holders.addresses);

@@ -224,7 +224,10 @@ impl NameTruth {
             }
         };
         let means_any = !holders.hosts.iter().any(|&host| shares_scope(host));
-        holders.hosts.iter().any(|&host| (means_any || shares_scope(host)) && holds(host, asked))
+        holders
+            .hosts
+            .iter()
+            .any(|&host| (means_any || shares_scope(host)) && holds(host, holders, asked))
             || holders
                 .addresses
                 .iter()
@@ -241,11 +244,11 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) ->
         return holders
             .hosts
             .iter()
-            .any(|&host| near(host) && !is_deaf(host) && holds(host, asked));
+            .any(|&host| near(host) && !is_deaf(host) && holds(host, holders, asked));
     }
     match host_at(address, asked.world) {
         Some(host) if is_deaf(host) => false,
-        Some(host) if holds(host, asked) => {
+        Some(host) if holds(host, holders, asked) => {
             is_best_way(asked.client, host, address, asked.now, asked.world)
         }
         Some(host) => is_given(holders, address, asked.now) && is_up(host, asked.world),
@@ -307,10 +310,12 @@ fn is_up(host: HostRef, world: &World) -> bool {
     world.host(HostId(host.0)).is_up()
 }
 
-/// Whether a host runs and has the name in its table.
-fn holds(host: HostRef, asked: &Inquiry<'_>) -> bool {
-    let live = Some(asked.world.host(HostId(host.0))).filter(|host| host.is_up());
-    let Some(nbt) = live.and_then(|host| host.nbt()) else { return false };
+/// Whether a host runs and has the name: in its table, as an alias, or but for NetBIOS being switched off.
+fn holds(host: HostRef, holders: &Holders, asked: &Inquiry<'_>) -> bool {
+    let live = asked.world.host(host.id());
+    let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {
+        return live.is_up() && !live.address().is_unspecified() && holders.hosts.contains(&host);
+    };
     nbt.owned_names().any(|own| {
         let held = matches!(own.state, NameState::Registered { .. } | NameState::Registering);
         own.name == *asked.name && held
