@@ -11,6 +11,7 @@ use crate::report::{path_word, shell_line};
 use crate::serve::partner::pull;
 use crate::wire::CodePage;
 use clap::Args;
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::net::Ipv4Addr;
@@ -30,7 +31,7 @@ const START_LEN: u64 = 16;
                         does not answer or refuses."
 )]
 pub(super) struct ImportArguments {
-    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones, and others.
+    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones; or folders of them.
     #[arg(value_name = "FILE", required_unless_present = "server")]
     files: Vec<PathBuf>,
     /// A live WINS server, read by replication; nothing changes there. May be given several times.
@@ -54,8 +55,9 @@ pub(super) struct ImportArguments {
 
 pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
+    let paths = paths(&arguments.files)?;
     if let Some(out) = &arguments.out {
-        let sources = arguments.files.iter().map(|path| Named::read("the source", path));
+        let sources = paths.iter().map(|path| Named::read("the source", path));
         distinct(&Vec::from_iter(sources.chain([Named::written("--out", out)])))?;
         if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
             return Err(mistake!(
@@ -64,7 +66,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
             ));
         }
     }
-    let (mut exports, mut notes) = sources(arguments)?;
+    let (mut exports, mut notes) = sources(arguments, &paths)?;
     if arguments.anonymous {
         anonymous::disguise(&mut exports);
         for note in &mut notes {
@@ -89,11 +91,39 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     Ok(Exit::Success)
 }
 
+/// A folder stands for its files, because cmd.exe expands no wildcards; not for hidden ones and scenarios.
+fn paths(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
+    let is_source = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        path.is_file() && !name.starts_with('.') && !name.ends_with(".toml")
+    };
+    let mut all = Vec::new();
+    for path in given {
+        if !path.is_dir() {
+            all.push(path.clone());
+            continue;
+        }
+        let listed: io::Result<BTreeSet<_>> =
+            fs::read_dir(path).and_then(|it| it.map(|entry| Ok(entry?.path())).collect());
+        let mut within =
+            listed.map_err(|error| mistake!("cannot read {}: {error}", path.display()))?;
+        within.retain(is_source);
+        if within.is_empty() {
+            return Err(mistake!("the folder {} has no files to import", path.display()));
+        }
+        all.extend(within);
+    }
+    Ok(all)
+}
+
 /// In the order in which they are believed; and what could not be read of captures.
-fn sources(arguments: &ImportArguments) -> Result<(Vec<Export>, Vec<String>), Exit> {
+fn sources(
+    arguments: &ImportArguments,
+    paths: &[PathBuf],
+) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
     // Every file that cannot be read is told, and before any server is troubled.
-    for (path, read) in Vec::from_iter(arguments.files.iter().map(|path| (path, export(path)))) {
+    for (path, read) in Vec::from_iter(paths.iter().map(|path| (path, export(path)))) {
         match read? {
             Some(export) => files.push(export),
             None => captures.push(path.clone()),

@@ -49,7 +49,8 @@ fn office() -> Vec<Export> {
         10.1.0.2 PC01 0 10.2.0.150
         10.1.0.2 PC02 0 10.2.0.151
         10.1.0.2 PC07 0 10.2.0.120
-        10.1.0.2 ANNA 3 10.2.0.120";
+        10.1.0.2 ANNA 3 10.2.0.120
+        10.1.0.3 OLD_FILES 32 10.1.0.10";
     vec![dump("a.txt", records), file("dhcpd.conf", DHCP)]
 }
 
@@ -104,7 +105,7 @@ fn the_first_screen_has_sites_servers_and_odd_machines() {
             "10.2.0.0/24 3 machines, 3 by DHCP",
             "dc 10.1.0.2 WINS, pulls from wins-1",
             "primary controller of CORP",
-            "4711: the name cannot move to DNS",
+            "4711: not a valid host name in DNS",
         ],
     );
     says(
@@ -140,6 +141,7 @@ fn each_plan_has_its_own_outcome() {
         ("option-44-first", 4),
         ("dns-first", 0),
         ("step-by-step", 0),
+        ("one-stays", 0),
         ("replacement", 0),
     ];
     for (plan, cut_off) in plans {

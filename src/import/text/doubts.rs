@@ -1,5 +1,6 @@
 //! The end of the file: all that a reader should check.
 
+use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
 use crate::import::facts::{Export, ExportRemark, RemarkKind};
 use crate::import::model::{ImportedNetwork, joined};
@@ -73,7 +74,12 @@ impl ImportedNetwork {
             it.records.keys().for_each(|label| zones.entry(label).or_default().push(zone));
         }
         for name in held {
-            if !fits_dns(name.base()) {
+            if !fits_dns(name.base()) && fits_microsoft_dns(name.base()) {
+                all.insert(format!(
+                    "{}: the plans move it, but not every DNS server takes underscores",
+                    name.text()
+                ));
+            } else if !fits_dns(name.base()) {
                 all.insert(format!(
                     "{}: a host name has letters, digits and hyphens, and not digits alone",
                     name.text()

@@ -256,7 +256,7 @@ impl ImportedHost {
                 .map(|it| format!("{it}, older than Windows 2000")),
             self.computer
                 .filter(|it| !fits_dns(it.base()))
-                .map(|_| "the name cannot move to DNS".into()),
+                .map(|_| "not a valid host name in DNS".into()),
             (self.options.node_type == Some(NodeType::P))
                 .then(|| "P-node: never broadcasts".into()),
             (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),

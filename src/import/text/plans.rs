@@ -34,6 +34,11 @@ impl PlanTimes {
     }
 }
 
+/// It takes underscores too (KB909264).
+pub fn fits_microsoft_dns(name: &[u8]) -> bool {
+    fits_dns(&Vec::from_iter(name.iter().map(|&byte| if byte == b'_' { b'-' } else { byte })))
+}
+
 fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
     format!("{{ at = {}, {what} }}", text(at.exactly()))
 }
@@ -108,25 +113,34 @@ impl ImportedNetwork {
                 &[&Vec::from_iter(off)],
             );
         }
-        let stop = |at, servers: &[Ipv4Addr]| {
-            [step(at, format_args!("stop_wins = {}", self.references(servers)))]
-        };
         plan(
             page,
             "switch-off",
             "WINS stops everywhere at once; clients still ask it.",
-            &[&stop(change, &live)],
+            &[&self.stop(change, &live)],
         );
         for server in live.iter().take(ONE_LESS_MAX).filter(|_| live.len() > 1) {
             plan(
                 page,
                 &format!("without-{}", self.machines[server].id),
                 "One server less.",
-                &[&stop(change, &[*server])],
+                &[&self.stop(change, &[*server])],
             );
         }
-        let (by_dhcp, into_dns, later) =
-            (self.option_44_steps(change), self.dns_steps(change), stop(change + HOUR, &live));
+        self.write_prepared_plans(change, &live, page);
+        self.write_plans_that_keep_wins(change, &live, page);
+    }
+
+    fn stop(&self, at: SimDuration, servers: &[Ipv4Addr]) -> [String; 1] {
+        [step(at, format_args!("stop_wins = {}", self.references(servers)))]
+    }
+
+    fn write_prepared_plans(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlPage) {
+        let (by_dhcp, into_dns, later) = (
+            self.option_44_steps(change, "[]"),
+            self.dns_steps(change),
+            self.stop(change + HOUR, live),
+        );
         if !by_dhcp.is_empty() {
             plan(
                 page,
@@ -150,10 +164,37 @@ impl ImportedNetwork {
             page,
             "step-by-step",
             story,
-            &[&into_dns, &self.option_44_steps(told), &self.by_hand_steps(told), &later],
+            &[
+                &into_dns,
+                &self.option_44_steps(told, "[]"),
+                &self.by_hand_steps(told, "[]"),
+                &later,
+            ],
         );
         self.write_short_leases(page);
-        let exchanges = (0..).zip(&live).flat_map(|(n, server)| {
+    }
+
+    fn write_plans_that_keep_wins(
+        &self,
+        change: SimDuration,
+        live: &[Ipv4Addr],
+        page: &mut TomlPage,
+    ) {
+        if let [kept, others @ ..] = live
+            && !others.is_empty()
+        {
+            let kept = self.references([kept]);
+            let told = [
+                self.dns_steps(change),
+                self.option_44_steps(change, &kept),
+                self.by_hand_steps(change, &kept),
+            ];
+            let story =
+                "DNS gets what it can take; one server stays for the rest, and all are told so.";
+            plan(page, "one-stays", story, &[&told.concat(), &self.stop(change + HOUR, others)]);
+            self.write_short_leases(page);
+        }
+        let exchanges = (0..).zip(live).flat_map(|(n, server)| {
             let at = change + HOUR.min(EXCHANGE * 2 * n);
             [(at, "stop_wins"), (at + EXCHANGE, "start_wins")]
                 .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
@@ -162,14 +203,14 @@ impl ImportedNetwork {
         plan(page, "replacement", story, &[&Vec::from_iter(exchanges)]);
     }
 
-    fn option_44_steps(&self, at: SimDuration) -> Vec<String> {
+    fn option_44_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
         let naming =
             self.scopes().filter(|(.., scope)| scope.options.wins.iter().any(|it| !it.is_empty()));
         let take_out = |(subnet, server, _): (&ImportedSubnet, Ipv4Addr, _)| {
             step(
                 at,
                 format_args!(
-                    "set_dhcp_options = {{ server = {}, subnet = {}, wins = [] }}",
+                    "set_dhcp_options = {{ server = {}, subnet = {}, wins = {servers} }}",
                     self.reference(&server),
                     text(&subnet.id)
                 ),
@@ -195,13 +236,16 @@ impl ImportedNetwork {
         }
     }
 
-    fn by_hand_steps(&self, at: SimDuration) -> Vec<String> {
+    fn by_hand_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
         let typed = self.machines.iter().filter(|(_, it)| it.has_typed_servers());
         let hosts = self.host_texts(typed.map(|it| *it.0)).map(|it| {
-            step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = [] }}"))
+            step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = {servers} }}"))
         });
         let zones = self.zones.iter().filter(|(_, it)| it.wins.is_some());
-        zones.filter_map(|(name, _)| self.zone_step(at, name, "wins = []")).chain(hosts).collect()
+        zones
+            .filter_map(|(name, _)| self.zone_step(at, name, &format!("wins = {servers}")))
+            .chain(hosts)
+            .collect()
     }
 
     fn zone_step(&self, at: SimDuration, zone: &str, change: &str) -> Option<String> {
@@ -219,7 +263,7 @@ impl ImportedNetwork {
             .demands
             .iter()
             .flat_map(|it| &it.names)
-            .filter(|it| is_host_name(it) && fits_dns(it.base()))
+            .filter(|it| is_host_name(it) && fits_microsoft_dns(it.base()))
         {
             let key = (*name, ScopeId::none());
             let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());

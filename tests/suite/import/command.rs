@@ -33,3 +33,8 @@ fn a_partner_gets_the_records_and_a_stranger_is_told_what_to_allow() {
     let shown = import(0, partner, "--force --anonymous") + &written();
     assert!(!shown.to_uppercase().contains("LEDGER"), "{shown}");
 }
+
+#[test]
+fn a_folder_stands_for_its_files() {
+    says(&expect_exit(0, &["import", "docs/retire"].map(String::from)), &["dhcp.txt", "zone.txt"]);
+}
