@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 
 /// The most urgent first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum NameVerdict {
+pub(crate) enum NameVerdict {
     ThroughDns,
     OnlyWins,
     ThroughProxy,

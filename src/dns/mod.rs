@@ -18,7 +18,7 @@ pub use client::{
     ResolverProfile, RetrySchedule, SourceOrder,
 };
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
-pub use name::{BadDnsName, DnsName};
+pub use name::{BadDnsName, CONTROLLERS, DnsName};
 pub use server::{
     DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, WinsLookup, Zone, ZoneData,
 };

@@ -8,7 +8,7 @@ const LABEL_MAX: usize = 63;
 const NAME_MAX: usize = 253;
 
 /// Below a domain, where its controllers are listed (MS-ADTS 6.3.2.3).
-pub(super) const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
+pub const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
 
 /// A name of one label or more, in small letters and without the final dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -62,12 +62,12 @@ telltale! {
     ScopeFact { at subnet name ranges excluded options; active }
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain; node_type netbios lease }
-    ZoneFact { at name servers addresses aliases wins; dynamic_update }
+    ZoneFact { at name servers addresses aliases controller wins; dynamic_update }
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
         at name addresses workgroup options search names; is_samba by_dhcp is_proxy server_type profile
     }
-    LookupFact { client name; every skips_dns is_for_dns }
+    LookupFact { at client name; every asks_wins needs_wins is_unanswered dns_denied skips_dns is_for_dns }
     LmhostsMapping { name address keywords; exact }
     LmhostsKeywords { domain group; preload multihomed }
 }

@@ -214,6 +214,8 @@ pub struct ZoneFact {
     pub addresses: Vec<(Cite, String, Ipv4Addr)>,
     /// CNAME records: the name within the zone, and the full name that it stands for.
     pub aliases: Vec<(Cite, String, String)>,
+    /// The full name of a domain controller that an SRV record names.
+    pub controller: Option<String>,
     /// Whether a record bears the time stamp of a dynamic update.
     pub dynamic_update: bool,
     /// Its WINS record.
@@ -265,13 +267,23 @@ pub struct ClientFact {
 /// One client's interest in one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LookupFact {
+    /// The capture.
+    pub at: Cite,
     /// Who asks.
     pub client: Ipv4Addr,
     /// For what.
     pub name: NetbiosName,
     /// The length of the captures, divided by the look-ups.
     pub every: SimDuration,
-    /// The client asks DNS, but never for this name.
+    /// Whether it asked a WINS server.
+    pub asks_wins: bool,
+    /// Whether the audit finds that it fails without one.
+    pub needs_wins: bool,
+    /// Nobody was seen to give an address, nor WINS to deny the name.
+    pub is_unanswered: bool,
+    /// DNS told the client that there is no such name.
+    pub dns_denied: bool,
+    /// The capture has DNS, but the client never asks it for this name.
     pub skips_dns: bool,
     /// The client is a DNS server that asks WINS for others.
     pub is_for_dns: bool,

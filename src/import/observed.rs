@@ -1,7 +1,7 @@
 //! What was pulled from a server or seen in captures, as the same facts that files give.
 
 use super::facts::*;
-use crate::audit::is_through_dns;
+use crate::audit::{NameVerdict, is_through_dns};
 use crate::base::{SimDuration, WallTime};
 use crate::net::Prefix;
 use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
@@ -111,9 +111,15 @@ impl Export {
         {
             return;
         }
+        let is_person = |name: &NetbiosName| {
+            name.suffix() == Suffix::MESSENGER
+                && !host.names.contains_key(&name.with_suffix(Suffix::WORKSTATION))
+        };
         // Who is master browser changes, and WINS keeps neither of its names for it.
         let is_kept = |name: &NetbiosName| {
-            name.suffix() != Suffix::LOCAL_MASTER && *name != NetbiosName::MSBROWSE
+            name.suffix() != Suffix::LOCAL_MASTER
+                && *name != NetbiosName::MSBROWSE
+                && !is_person(name)
         };
         let mut names: BTreeMap<Ipv4Addr, Vec<_>> = BTreeMap::new();
         for (name, how) in host.names.iter().filter(|(name, how)| is_kept(name) && !how.is_given_up)
@@ -205,7 +211,12 @@ impl Export {
                     every: SimDuration(seen.span.nanos() / u64::from(asked.times.max(1))),
                     skips_dns: is_host_name(&name)
                         && asked.dns.asked == 0
-                        && !host.dns_servers.is_empty(),
+                        && (seen.files[host.file].dns_packets > 0 || !host.dns_servers.is_empty()),
+                    at: self.whole(),
+                    asks_wins: asked.wins.asked > 0 || asked.wins.is_found(),
+                    needs_wins: NameVerdict::of(seen, name, asked).depends(),
+                    is_unanswered: !asked.is_found() && !asked.wins.denied,
+                    dns_denied: asked.dns.denied && !asked.dns.is_found(),
                     is_for_dns: asked.is_for_dns,
                 });
             }
@@ -251,7 +262,10 @@ impl Export {
             address: Some(address),
             settings: renewal.into_iter().collect(),
             partners: partners.collect(),
-            is_silent: server.requests > 0 && server.answers == 0,
+            // A capture without any answer may have one direction only, or packets that are cut.
+            is_silent: server.requests > 0
+                && server.answers == 0
+                && seen.servers.values().any(|it| it.answers > 0),
             at,
             ..WinsServerFact::default()
         });

@@ -2,6 +2,7 @@
 
 mod any_sources;
 mod command;
+mod evidence;
 mod templates;
 
 use crate::lab;
@@ -38,6 +39,12 @@ fn dump(name: &str, records: &str) -> Export {
         format!("{owner},\"{name:15}\",{suffix},17,{kind},0,0,{version},0,1800000000,1,{address}\n")
     };
     file(name, &String::from_iter((1..).zip(records.lines()).map(line)))
+}
+
+fn captured(mut pcap: &[u8]) -> Vec<Export> {
+    let mut digest = TrafficDigest::default();
+    digest.capture("c.pcap", &mut pcap).expect("a capture");
+    Export::of_traffic(&digest.finish())
 }
 
 fn office() -> Vec<Export> {
@@ -203,9 +210,7 @@ fn a_capture_gives_the_demand_without_its_noise() {
     for _ in 0..5 {
         made.wait(120_000).wins(20, "FILES#20", &[30]).wins(20, "WPAD#00", &[]);
     }
-    let mut digest = TrafficDigest::default();
-    digest.capture("c.pcap", &mut &made.pcap()[..]).expect("a capture");
-    let text = scenario(&Export::of_traffic(&digest.finish()));
+    let text = scenario(&captured(&made.pcap()));
     says(
         &text,
         &[

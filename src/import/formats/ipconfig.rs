@@ -47,9 +47,14 @@ const LABELS: [(IpconfigLabel, &[&str]); 15] = [
     (IpconfigLabel::Address, &["ipv4", "ip ad", "ip-ad", " ip"]),
 ];
 
+const TITLES: [(&str, &str); 3] =
+    [("windows nt", "nt40"), ("windows 98", "w98"), ("windows 2000", "w2k")];
+
 /// What the lines before have said.
 #[derive(Default)]
 struct IpconfigPage {
+    /// Old versions name themselves in the title.
+    profile: Option<&'static str>,
     /// For values on lines of their own.
     label: Option<IpconfigLabel>,
     /// Of the adapter that is being shown.
@@ -82,14 +87,20 @@ impl IpconfigPage {
             }
             None if line.is_indented => small.trim(),
             None if small.ends_with(": ") || contains_any(&small, &["windows", "ipconfig"]) => {
-                *self = IpconfigPage::default();
+                let title = TITLES.iter().find(|known| small.contains(known.0));
+                *self =
+                    IpconfigPage { profile: title.map(|known| known.1), ..IpconfigPage::default() };
                 return Ok(());
             }
             None => return Err("no line of ipconfig".into()),
         };
         let label = self.label.ok_or("the label is not known in this language")?;
         if label == IpconfigLabel::HostName || export.clients.is_empty() {
-            export.clients.push(ClientFact { at: export.cite(line), ..Default::default() });
+            export.clients.push(ClientFact {
+                at: export.cite(line),
+                profile: self.profile,
+                ..Default::default()
+            });
         }
         match export.clients.last_mut().filter(|_| !value.is_empty()) {
             Some(machine) => self.value(label, value, machine),

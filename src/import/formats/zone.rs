@@ -5,6 +5,7 @@
 use super::fields::{address, before_comment, dns_name, duration, is_among};
 use super::lines::{ExportLine, Objection, Understood, lines};
 use crate::base::{BigEndian, SimDuration};
+use crate::dns::CONTROLLERS;
 use crate::import::facts::{Cite, Export, WinsLookupFact, ZoneFact};
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
@@ -152,8 +153,13 @@ impl ZoneFile {
                     "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not simulated",
                 ));
             }
+            ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
+                zone.controller.get_or_insert(dns_name(&self.full(target))?);
+            }
             _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
-                return Err(Objection::left_out("only A, CNAME and WINS records are simulated"));
+                return Err(Objection::left_out(
+                    "only A, CNAME, WINS and the SRV of controllers count",
+                ));
             }
             _ if owner.starts_with('*') => {
                 return Err(Objection::warning("wildcards are not simulated"));

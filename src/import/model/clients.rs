@@ -61,7 +61,9 @@ impl ImportedNetwork {
             self.invent("client");
         }
         let has_names = !self.records.is_empty()
-            || exports.iter().any(|it| !it.lookups.is_empty() || it.is_database());
+            || exports
+                .iter()
+                .any(|it| it.lookups.iter().any(|it| it.asks_wins) || it.is_database());
         if !has_names && self.live_servers().next().is_some() {
             self.add_client(&ClientFact {
                 name: Some("MADE-UP-SERVER".into()),
@@ -125,16 +127,17 @@ impl ImportedNetwork {
         let scope = self.scope_at(address).filter(|_| machine.more_addresses.is_empty())?;
         let is_in_range =
             scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
-        let is_muted = scope.options.netbios == Some(false) && machine.owner.is_some();
+        let is_muted =
+            scope.options.netbios == Some(false) && (machine.owner.is_some() || machine.asks_wins);
         (machine.by_dhcp.unwrap_or(is_in_range && machine.controls().is_none()) && !is_muted)
             .then_some(&scope.options)
     }
 
     fn set_netbios_up(&self, address: Ipv4Addr, machine: &mut ImportedHost, lease: &OptionFacts) {
         let (own, is_server) = (&mut machine.options, self.servers.contains_key(&address));
-        if is_server || machine.owner.is_some() {
+        if is_server || machine.owner.is_some() || machine.asks_wins {
             own.netbios = None;
-            // It has registered, whatever it calls itself.
+            // It uses WINS, whatever it calls itself.
             if own.node_type.or(lease.node_type) == Some(NodeType::B) {
                 own.node_type = Some(NodeType::H);
             }

@@ -2,6 +2,7 @@
 
 use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::base::SimDuration;
+use crate::dns::CONTROLLERS;
 use crate::import::facts::Export;
 use crate::wire::{NetbiosName, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +32,8 @@ impl ImportedNetwork {
                     .map(SimDuration::from_mins)
                     .into_iter()
                     .min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
-                let how = (pace.unwrap_or(SLOWEST), lookup.skips_dns && !lookup.is_for_dns);
+                let how =
+                    (pace.unwrap_or(SLOWEST), self.goes_past_dns(lookup).then_some("netbios"));
                 by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
@@ -42,12 +44,14 @@ impl ImportedNetwork {
             names.push(name);
             gaps.extend(clients.into_values());
         }
-        for ((hosts, (every, skips_dns)), (names, gaps)) in alike {
+        for ((hosts, (every, by)), (names, gaps)) in alike {
             let seen = gaps.first().copied().zip(gaps.last().copied());
-            self.demands.push(ImportedDemand { hosts, names, every, skips_dns, seen });
+            self.demands.push(ImportedDemand { hosts, names, every, by, seen });
         }
         self.demands.sort_by_key(|it| std::cmp::Reverse(it.hosts.len()));
-        if self.demands.is_empty() {
+        let lacks_wins = self.live_servers().next().is_some()
+            && !lookups().any(|it| it.asks_wins || it.needs_wins);
+        if self.demands.is_empty() || lacks_wins {
             self.guess_demand();
         }
     }
@@ -57,10 +61,11 @@ impl ImportedNetwork {
             BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
         let (domains, servers) =
             (Vec::from_iter(domains.into_iter().take(GUESSED_MAX)), self.infrastructure());
-        // Who has DNS finds his domain there, from Windows 2000 on; suffix 03 may mark an older one.
-        for (names, is_for_all) in
-            [(self.likely_names(), true), (domains, self.dns_servers.is_empty())]
-        {
+        let is_listed = self.zones.values().any(|it| it.records.contains_key(CONTROLLERS));
+        // Where it is open whether DNS lists controllers, only those ask who may be older than Windows 2000.
+        let of_domains =
+            (domains, is_listed || self.dns_servers.is_empty(), is_listed.then_some("locator"));
+        for (names, is_for_all, by) in [(self.likely_names(), true, None), of_domains] {
             let asks = |it: &ImportedHost| {
                 (is_for_all || it.is_before_2000() || it.has_suffix(Suffix::MESSENGER))
                     && names
@@ -72,13 +77,7 @@ impl ImportedNetwork {
                 .filter(|(address, it)| !servers.contains(address) && asks(it));
             let hosts = Vec::from_iter(clients.map(|it| *it.0));
             if !hosts.is_empty() {
-                self.demands.push(ImportedDemand {
-                    hosts,
-                    names,
-                    every: SLOWEST,
-                    skips_dns: false,
-                    seen: None,
-                });
+                self.demands.push(ImportedDemand { hosts, names, every: SLOWEST, by, seen: None });
             }
         }
         let what = match self.demands.is_empty() {

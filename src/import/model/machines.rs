@@ -78,12 +78,11 @@ impl ImportedNetwork {
                 self.machines.get(it).is_some_and(|it| it.scope == record.scope)
                     && self.server_of(*it).is_some()
             };
-            if let Some(member) = last.into_iter().find(fits) {
-                if self.claim_name(member, record.key(), true, &record.at)
-                    && !record.addresses.contains(&member)
-                {
-                    self.machine(member).guessed.insert("group_names", "WINS lists no members");
-                }
+            if let Some(member) = last.into_iter().find(fits)
+                && self.claim_name(member, record.key(), true, &record.at)
+                && !record.addresses.contains(&member)
+            {
+                self.machine(member).guessed.insert("group_names", "WINS lists no members");
             }
         }
     }

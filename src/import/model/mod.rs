@@ -2,6 +2,7 @@
 
 mod clients;
 mod demand;
+mod evidence;
 mod machines;
 mod network;
 mod partners;
@@ -29,6 +30,7 @@ impl ImportedNetwork {
         network.add_known_subnets(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
+        network.heed_questions(exports);
         network.add_stand_ins(exports);
         network.add_other_subnets();
         network.drop_second_adapters();
@@ -37,6 +39,7 @@ impl ImportedNetwork {
         network.account_for_records();
         network.give_ids();
         network.add_demands(exports);
+        network.add_caveats(exports);
         network
     }
 

@@ -62,6 +62,8 @@ pub struct ImportedHost {
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
     pub is_proxy: bool,
+    /// Whether it was seen to.
+    pub asks_wins: bool,
     /// Whether it announces itself as more than a desk.
     pub is_server: bool,
     /// What it is called if it has no name.
@@ -109,7 +111,8 @@ pub struct ImportedDemand {
     pub hosts: Vec<Ipv4Addr>,
     pub names: Vec<NetbiosName>,
     pub every: SimDuration,
-    pub skips_dns: bool,
+    /// The kind of program, if not the usual one for the suffix.
+    pub by: Option<&'static str>,
     /// The shortest and the longest time between two look-ups in a capture; none if all is guessed.
     pub seen: Option<(SimDuration, SimDuration)>,
 }
@@ -119,6 +122,8 @@ pub struct ImportedDemand {
 pub struct ImportDoubts {
     pub contradictions: BTreeSet<String>,
     pub guesses: Vec<String>,
+    /// What is printed with the answer.
+    pub caveats: Vec<String>,
     /// Records that the simulated servers have otherwise, by reason.
     pub differences: BTreeMap<&'static str, Vec<String>>,
 }
@@ -147,6 +152,14 @@ impl ImportedNetwork {
     /// The address by which the machine with this one goes.
     pub fn first_address(&self, address: Ipv4Addr) -> Ipv4Addr {
         self.adapters.get(&address).copied().unwrap_or(address)
+    }
+
+    /// A machine in a sentence: by its name, for its address may be made up.
+    pub fn shown(&self, address: Ipv4Addr) -> String {
+        self.machines
+            .get(&address)
+            .and_then(|it| it.computer)
+            .map_or(address.to_string(), |it| it.text())
     }
 
     pub fn is_taken(&self, address: Ipv4Addr) -> bool {
@@ -259,7 +272,7 @@ impl ImportedHost {
 /// Whether a machine of a scenario can have this address.
 pub fn is_usable(address: Ipv4Addr) -> bool {
     is_a_host(address)
-        && address.octets()[0] != 0
+        && !matches!(address.octets()[0], 0 | 255)
         && Prefix::new(address, 8).is_some_and(|it| it.has_host(address))
 }
 

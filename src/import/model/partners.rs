@@ -21,6 +21,7 @@ impl ImportedNetwork {
             return;
         }
         self.server(other);
+        let pair = format!("{} for {}", self.shown(own), self.shown(other));
         let server = self.servers.entry(own).or_default();
         // A capture shows some partners, a configuration all.
         let listed = server.partners_at.clone();
@@ -34,7 +35,7 @@ impl ImportedNetwork {
                 let taken = *known.entry(key).or_insert(value);
                 if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
                     self.doubts.contradict(
-                        format_args!("{key} of {own} for {other}"),
+                        format_args!("{key} of {pair}"),
                         (&taken, by),
                         (&value, &fact.at),
                     );

@@ -84,7 +84,7 @@ impl ImportedNetwork {
         }
         let what = if self.has_database {
             let user = self.invent("lmhosts");
-            self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| line.clone()));
+            self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| *line));
             "a made-up client has it"
         } else {
             "its lines are static mappings in WINS"

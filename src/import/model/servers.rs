@@ -186,7 +186,7 @@ impl ImportedNetwork {
                 self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
             if taken != *value {
                 self.doubts.contradict(
-                    format_args!("{key} of {address}"),
+                    format!("{key} of {}", self.shown(address)),
                     (&taken, &by),
                     (value, at),
                 );

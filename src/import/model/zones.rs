@@ -2,7 +2,7 @@
 //! never like safety.
 
 use super::network::{ImportedNetwork, is_usable, joined};
-use crate::dns::DnsName;
+use crate::dns::{CONTROLLERS, DnsName};
 use crate::import::facts::{Cite, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -32,6 +32,16 @@ impl ImportedNetwork {
             it.parse::<Ipv4Addr>().is_ok()
                 || is_dns_name(it) && it.contains('.') && it.contains(char::is_alphabetic)
         };
+        // Active Directory keeps that record in a zone of its own.
+        let domain = fact.name.trim_start_matches("_msdcs.");
+        if let Some(controller) = fact
+            .controller
+            .clone()
+            .filter(|it| is_data(it) && is_dns_name(domain) && domain != GLOBAL_NAMES)
+        {
+            let records = &mut self.zones.entry(domain.into()).or_default().records;
+            records.insert(CONTROLLERS.into(), (fact.at.clone(), [controller].into()));
+        }
         for (name, (at, data)) in own {
             let full = format!("{name}.{}", fact.name);
             let is_within = if is_global {

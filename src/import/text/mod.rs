@@ -94,9 +94,8 @@ impl ImportedNetwork {
     fn write_ground(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlPage) {
         page.set("\ntitle", text("what breaks when WINS goes"));
         page.set("duration", text(times.end.exactly()));
-        if !self.demands.is_empty() {
-            page.set("impact.since", text(times.change.exactly()));
-        }
+        page.set("impact.since", text(times.change.exactly()));
+        page.list("impact.caveats", self.doubts.caveats.iter().map(text));
         if CodePage::current() != CodePage::DEFAULT {
             page.set("code_page", CodePage::current().number());
         }

@@ -9,7 +9,6 @@ use crate::audit::fits_dns;
 use crate::base::SimDuration;
 use crate::import::model::{ImportedNetwork, ImportedSubnet};
 use crate::traffic::is_host_name;
-use crate::wire::ScopeId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -83,9 +82,11 @@ impl ImportedNetwork {
                 page.set("in_turn", true);
             }
             page.set("from", text(times.work.exactly()));
-            if demand.skips_dns {
-                page.set("by", text("netbios"));
-                page.guessed(Some("DNS was asked for other names, never for these"));
+            if let Some(by) = demand.by {
+                page.set("by", text(by));
+                page.guessed(
+                    demand.seen.map(|_| "they did not ask DNS, or it denied what it has here"),
+                );
             }
         }
     }
@@ -159,7 +160,7 @@ impl ImportedNetwork {
             );
         }
         let told = change + EXCHANGE;
-        let story = "DNS gets what it can take, WINS is taken out of zones, DHCP and every machine; then it stops.";
+        let story = "WINS is taken out wherever it is named; then it stops.";
         plan(
             page,
             "step-by-step",
@@ -189,8 +190,7 @@ impl ImportedNetwork {
                 self.option_44_steps(change, &kept),
                 self.by_hand_steps(change, &kept),
             ];
-            let story =
-                "DNS gets what it can take; one server stays for the rest, and all are told so.";
+            let story = "One server stays for those who need it, and all are told so.";
             plan(page, "one-stays", story, &[&told.concat(), &self.stop(change + HOUR, others)]);
             self.write_short_leases(page);
         }
@@ -265,13 +265,7 @@ impl ImportedNetwork {
             .flat_map(|it| &it.names)
             .filter(|it| is_host_name(it) && fits_microsoft_dns(it.base()))
         {
-            let key = (*name, ScopeId::none());
-            let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());
-            let address = self
-                .holders
-                .get(&key)
-                .map(|it| it.0)
-                .or(record.and_then(|it| it.addresses.first().copied()));
+            let address = self.holder_of(*name);
             wanted.extend(
                 address.map(|it| (String::from_utf8_lossy(name.base()).to_lowercase(), it)),
             );

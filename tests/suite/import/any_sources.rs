@@ -30,7 +30,7 @@ fn address() -> impl Strategy<Value = Ipv4Addr> {
             [127, 0, 0, 1],
             [0, 1, 2, 3],
             [198, 18, 0, 10],
-            [250, 1, 1, 1],
+            [255, 255, 255, 1],
         ][..],
     );
     prop_oneof![15 => usual, 1 => odd].prop_map(Ipv4Addr::from)
@@ -155,6 +155,11 @@ fn export() -> impl Strategy<Value = Export> {
             client,
             name,
             every: SimDuration::from_hours(1),
+            at: Cite::default(),
+            asks_wins: skips_dns,
+            needs_wins: true,
+            is_unanswered: true,
+            dns_denied: false,
             skips_dns,
             is_for_dns,
         },

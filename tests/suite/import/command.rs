@@ -36,5 +36,8 @@ fn a_partner_gets_the_records_and_a_stranger_is_told_what_to_allow() {
 
 #[test]
 fn a_folder_stands_for_its_files() {
-    says(&expect_exit(0, &["import", "docs/retire"].map(String::from)), &["dhcp.txt", "zone.txt"]);
+    says(
+        &expect_exit(0, &["import", "docs/retire"].map(String::from)),
+        &["press-1: nt40", "_ldap._tcp.dc._msdcs", "by = \"locator\""],
+    );
 }
