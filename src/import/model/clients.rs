@@ -127,8 +127,10 @@ impl ImportedNetwork {
         let scope = self.scope_at(address).filter(|_| machine.more_addresses.is_empty())?;
         let is_in_range =
             scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
-        let is_muted =
-            scope.options.netbios == Some(false) && (machine.owner.is_some() || machine.asks_wins);
+        let is_muted = scope.options.netbios == Some(false)
+            && (machine.owner.is_some()
+                || machine.asks_wins
+                || machine.options.netbios == Some(true));
         (machine.by_dhcp.unwrap_or(is_in_range && machine.controls().is_none()) && !is_muted)
             .then_some(&scope.options)
     }

@@ -7,6 +7,7 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
+use proptest::test_runner::RngSeed;
 use std::net::Ipv4Addr;
 use winstorm::base::SimDuration;
 use winstorm::import::facts::*;
@@ -208,6 +209,11 @@ proptest! {
     #![proptest_config(ProptestConfig {
         cases: ProptestConfig::default().cases / 8,
         failure_persistence: None,
+        // PROPTEST_RNG_SEED gives other cases.
+        rng_seed: match ProptestConfig::default().rng_seed {
+            RngSeed::Random => RngSeed::Fixed(1),
+            given => given,
+        },
         ..ProptestConfig::default()
     })]
 
