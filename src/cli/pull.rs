@@ -63,7 +63,14 @@ pub(super) struct PartnerArguments {
 impl PartnerArguments {
     pub(super) fn pulling(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> Pulling {
         let (server, from) = (SocketAddrV4::new(server, self.port), local_end(self.from));
-        Pulling { server, from, timeout: self.timeout, owner, records_max: self.limit }
+        Pulling {
+            server,
+            from,
+            timeout: self.timeout,
+            owner,
+            records_max: self.limit,
+            has_options: true,
+        }
     }
 }
 
@@ -186,7 +193,7 @@ fn keep(pulling: Pulling, path: &Path, format: ReplyFormat) -> Result<Exit, Exit
     new_database(path)?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
     let DatabaseCopy { map, records: count, .. } =
-        copy_database(pulling, path, &profile).map_err(unanswered)?;
+        copy_database(pulling, path, &profile, |_| Ok(())).map_err(unanswered)?;
     let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
     let mut object = pulled_json(pulling.server, &map, count.into());
     object["store"] = json!(path.display().to_string());

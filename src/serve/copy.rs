@@ -32,16 +32,18 @@ pub struct DatabaseCopy {
 /// the place of `path` once it is whole and durable: however this ends, no half copy is there.
 ///
 /// # Errors
-/// The pull fails, or the file cannot be written.
+/// The pull fails, `accept` refuses it, or the file cannot be written.
 pub fn copy_database(
     pulling: Pulling,
     path: &Path,
     profile: &WinsProfile,
+    accept: impl FnOnce(&DatabaseCopy) -> Result<(), AskError>,
 ) -> Result<DatabaseCopy, AskError> {
     let part = beside(path, ".pulling");
     let file = StoreFile::open(&part)
         .map_err(|error| AskError::Failed(format!("cannot create {}: {error}", path.display())))?;
     let copied = fill(pulling, file.clone(), path, profile).and_then(|copy| {
+        accept(&copy)?;
         let moved = fs::rename(&part, path).and_then(|()| sync_names(path));
         moved.map(|()| copy).map_err(|error| unwritable(path, error))
     });
@@ -74,6 +76,11 @@ fn fill(
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
     let own = map.iter().find(|it| it.owner == *pulling.server.ip());
+    if own.is_none() {
+        // A server without records of its own is still to be recognised in its copy.
+        let (owner, version) = (Owner(*pulling.server.ip()), VersionId::ZERO);
+        store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
+    }
     reserve_above(&mut store, VersionId(own.map_or(0, |it| it.version_max)));
     store.close().map_err(|error| unwritable(path, error))?;
     Ok(DatabaseCopy { map, records, statics })

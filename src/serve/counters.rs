@@ -1,8 +1,6 @@
 //! What a live server counts, and the line that shows it.
 
-use crate::base::SimTime;
-use crate::wins::{Observation, Owner, RequestKind};
-use std::collections::BTreeMap;
+use crate::wins::{Observation, RequestKind};
 
 /// Requests of one kind.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -64,13 +62,11 @@ pub struct LiveCounters {
     pub commits: u64,
     /// Changes that the program given with `--on-change` was not told.
     pub hooks_lost: u64,
-    /// When this server last knew that it holds everything of an owner.
-    pub caught_up: BTreeMap<Owner, SimTime>,
 }
 
 impl LiveCounters {
     /// Counts what the server observed.
-    pub fn observe(&mut self, observation: &Observation, now: SimTime) {
+    pub fn observe(&mut self, observation: &Observation) {
         match *observation {
             Observation::Answered { request, positive: true, .. } => self.of(request).ok += 1,
             Observation::Answered { request, .. } => self.of(request).failed += 1,
@@ -80,9 +76,6 @@ impl LiveCounters {
             Observation::ChallengeEnded { held, .. } => self.challenges_held += u64::from(held),
             Observation::Conflict { .. } => self.conflicts += 1,
             Observation::ReplicaApplied { .. } => self.replicas += 1,
-            Observation::CaughtUp { owner, .. } => {
-                self.caught_up.insert(owner, now);
-            }
             Observation::Scavenged { released, tombstoned, deleted, .. } => {
                 self.scavenged += u64::from(released) + u64::from(tombstoned) + u64::from(deleted);
             }
@@ -97,10 +90,5 @@ impl LiveCounters {
             RequestKind::Release => &mut self.releases,
             RequestKind::Query => &mut self.queries,
         }
-    }
-
-    /// Seconds since the partner that was longest not heard of was caught up with, `None` without any.
-    pub fn replication_lag_s(&self, now: SimTime) -> Option<u64> {
-        self.caught_up.values().map(|&at| now.since(at).secs()).max()
     }
 }

@@ -119,7 +119,7 @@ pub(super) fn counters(
     waiting: usize,
     now: SimTime,
 ) {
-    let lag = c.replication_lag_s(now);
+    let lag = wins.replication().last_pulls().map(|(_, at)| now.since(at).secs()).max();
     tracing::info!(
         target: "counters",
         uptime_s = now.since(SimTime::ZERO).secs(),

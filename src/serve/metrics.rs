@@ -42,8 +42,9 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
     let of = |owner| format!("{{owner=\"{owner}\"}}");
     let versions = wins.core().owner_versions().map(|(owner, version)| (of(owner), version.0));
     family(&mut text, "owner_version", "The owner-version map.", versions);
-    let lags = c.caught_up.iter().map(|(&owner, &at)| (of(owner), now.since(at).secs()));
-    let help = "Time since all of an owner's records were known to be here.";
+    let pulls = wins.replication().last_pulls();
+    let lags = pulls.map(|(from, at)| (format!("{{partner=\"{from}\"}}"), now.since(at).secs()));
+    let help = "Time since the last whole pull from a partner, or since the start.";
     family(&mut text, "replication_lag_seconds", help, lags);
     text
 }

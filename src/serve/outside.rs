@@ -121,7 +121,7 @@ impl Effects for LiveEffects {
     }
 
     fn observe(&mut self, observation: &Observation) {
-        self.counters.observe(observation, self.now.time);
+        self.counters.observe(observation);
         match observation {
             Observation::Logged(event, about) => {
                 if *event == WinsEvent::MalformedPacket {

@@ -46,6 +46,14 @@ pub struct Pulling {
     pub owner: Option<Ipv4Addr>,
     /// Records to take at most, over all owners.
     pub records_max: u64,
+    /// Whether the command has an option for each of these, which errors may then advise.
+    pub has_options: bool,
+}
+
+impl Pulling {
+    fn advise(&self, option: &'static str) -> &'static str {
+        if self.has_options { option } else { "" }
+    }
 }
 
 fn reason_in_words(reason: StopReason) -> String {
@@ -59,7 +67,7 @@ fn reason_in_words(reason: StopReason) -> String {
 fn advice_on_connecting(kind: ErrorKind) -> &'static str {
     match kind {
         ErrorKind::ConnectionRefused => {
-            "nobody listens there: is the WINS server running, and does it replicate? (--port) \
+            "nobody listens there: is the WINS server running, and does it replicate on that port? \
              Samba's nmbd does not: `winstorm import` reads its wins.dat"
         }
         ErrorKind::TimedOut | ErrorKind::WouldBlock => "check address and firewall (TCP port 42)",
@@ -84,8 +92,8 @@ impl Puller {
     fn open(pulling: Pulling) -> Result<Puller, AskError> {
         let (server, from) = (pulling.server, pulling.from);
         let bind = |error| {
-            let advice = "give --from an address of this machine";
-            AskError::Local(format!("cannot connect from {from}: {error}; {advice}"))
+            let advice = pulling.advise("; give --from an address of this machine");
+            AskError::Local(format!("cannot connect from {from}: {error}{advice}"))
         };
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP)).map_err(bind)?;
         socket.bind(&SockAddr::from(from)).map_err(bind)?;
@@ -118,7 +126,7 @@ impl Puller {
             return Err(self.protocol("it answers a map request with something else"));
         };
         if owners.len() > OWNERS_MAX {
-            let (limit, advice) = (OWNERS_MAX as u64, "that is no database to be trusted");
+            let (limit, advice) = (OWNERS_MAX as u64, "; that is no database to be trusted");
             return Err(self.too_many(limit, "owners", advice));
         }
         Ok(owners)
@@ -152,7 +160,7 @@ impl Puller {
             };
             self.records += records.len() as u64;
             if self.records > self.pulling.records_max {
-                let advice = "--limit takes more, --owner one owner's alone";
+                let advice = self.pulling.advise("; --limit takes more, --owner one owner's alone");
                 return Err(self.too_many(self.pulling.records_max, "records", advice));
             }
             sink(owner.owner, records).map_err(AskError::Failed)?;
@@ -236,7 +244,8 @@ impl Puller {
                 "closed the connection in the middle of a message, after {pending} bytes of it"
             ),
             Err((ErrorKind::WouldBlock | ErrorKind::TimedOut, _)) => format!(
-                "sent no whole message within {timeout} ({pending} bytes of one); see --timeout"
+                "sent no whole message within {timeout} ({pending} bytes of one){}",
+                self.pulling.advise("; see --timeout")
             ),
             Err((_, error)) => return Err(self.broken(error)),
         };
@@ -246,10 +255,11 @@ impl Puller {
     /// What to do when a server closes, or sends a stop, instead of answering.
     fn turned_away(&self) -> String {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
+        let or = self.pulling.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.pulling.from).ip(), self.pulling.server.ip());
         format!(
             "most servers answer configured partners only, so enter this machine's address \
-             among the partners of the server, or use --from
+             among the partners of the server{or}
   Windows: netsh wins server {server} add partner server={own} type=2
     (in the WINS console: Replication Partners, New Replication Partner)
   Samba: give these lines to `ldbadd -H /var/lib/samba/private/wins_config.ldb`, then restart samba
@@ -276,7 +286,7 @@ type: 0x2
     }
 
     fn too_many(&self, limit: u64, what: &'static str, advice: &'static str) -> AskError {
-        self.did(format!("has more than {limit} {what}; {advice}"))
+        self.did(format!("has more than {limit} {what}{advice}"))
     }
 }
 

@@ -5,7 +5,7 @@ use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 /// Open connections; a new one pushes out the oldest, so that silent ones lock nobody out.
 const SCRAPES_MAX: usize = 16;
@@ -34,7 +34,7 @@ impl MetricsPort {
         registry: &Registry,
         token: Token,
     ) -> Result<Self, ServeError> {
-        let refused = |error| ServeError::Socket(format!("--metrics {at}: {error}"));
+        let refused = |error| unusable(at, error);
         let mut listener = TcpListener::bind(at).map_err(refused)?;
         registry.register(&mut listener, token, Interest::READABLE).map_err(refused)?;
         tracing::info!("metrics at http://{}/metrics", listener.local_addr().unwrap_or(at));
@@ -55,6 +55,18 @@ impl MetricsPort {
             }
         }
     }
+}
+
+/// Tries whether the port can be had, once this machine has the address `coming`.
+pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
+    match TcpListener::bind(at) {
+        Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),
+        tried => tried.map(drop).map_err(|error| unusable(at, error)),
+    }
+}
+
+fn unusable(at: SocketAddr, error: io::Error) -> ServeError {
+    ServeError::Socket(format!("--metrics {at}: {error}"))
 }
 
 impl Scrape {

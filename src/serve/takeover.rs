@@ -4,18 +4,21 @@
 //! none; or a whole copy, which a newer one may replace; or a database that a server has claimed, and which
 //! is not touched here.
 
-use super::ask::duration;
+use super::ask::{AskError, duration};
 use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};
 use super::partner::{Pulling, RECORDS_MAX, pull};
+use super::scrape;
 use super::settings::Settings;
 use super::sockets;
 use super::store_file::{StoreFile, journal_path};
 use crate::base::SimDuration;
 use crate::wins::replication::{as_own, from_wire};
 use crate::wins::{NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify};
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
@@ -44,10 +47,20 @@ pub(super) fn prepare(
         tracing::warn!("--take-over {old}: nothing is copied, since {store} has been in use");
         return Ok(());
     }
+    try_options(options)?;
+    let held = Cell::new(statics_in_copy(store, old)?);
+    let accept = |copy: &DatabaseCopy| match held.get() {
+        held @ 1.. if copy.statics == 0 => Err(AskError::Failed(format!(
+            "it has {held} static records, and now none came: make this machine a partner of {old}, or \
+             remove the file if they were deleted there"
+        ))),
+        _ => Ok(()),
+    };
     let in_its_place = settings.listen == old;
     let from = if in_its_place { Ipv4Addr::UNSPECIFIED } else { settings.listen };
-    let copy = || match copy_database(pulling(settings, old, from), store, profile) {
+    let copy = || match copy_database(pulling(settings, old, from), store, profile, accept) {
         Ok(DatabaseCopy { map, records, statics }) => {
+            held.set(statics);
             tracing::info!(records, statics, owners = map.len(), "copied the database of {old}");
             Ok(())
         }
@@ -63,6 +76,36 @@ pub(super) fn prepare(
         inherit(options, profile).map_err(store_error)?;
     }
     Ok(())
+}
+
+/// What the start will need, tried while the old server still serves.
+fn try_options(options: &LiveOptions) -> Result<(), ServeError> {
+    if let Some(at) = options.metrics {
+        scrape::try_port(at, options.settings.listen)?;
+    }
+    if let Some(path) = &options.record {
+        let tried = match path.exists() {
+            true => fs::File::options().append(true).open(path).map(drop),
+            false => fs::File::create_new(path).and_then(|_| fs::remove_file(path)),
+        };
+        tried.map_err(|error| ServeError::Record(path.clone(), error))?;
+    }
+    Ok(())
+}
+
+/// Static records in the copy that is there, if one is. One that knows nothing of `old` is refused.
+fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
+    if !has_content(store) {
+        return Ok(0);
+    }
+    let loaded = StoreFile::open(store).and_then(|file| WinsStore::open(file)?.load());
+    let loaded = loaded.map_err(|error| ServeError::Store(store.to_path_buf(), error))?;
+    if !loaded.maxima.iter().any(|it| it.0 == Owner(old)) {
+        let store = store.display();
+        let why = format!("--store {store} is a copy of another server, with nothing of {old}");
+        return Err(ServeError::Settings(vec![why + ": give the name of a new file"]));
+    }
+    Ok(loaded.records.iter().filter(|it| it.is_static()).count() as u64)
 }
 
 fn has_content(path: &Path) -> bool {
@@ -83,6 +126,7 @@ fn pulling(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> Pulling {
         timeout: COPY_TIMEOUT,
         owner: None,
         records_max: RECORDS_MAX,
+        has_options: false,
     }
 }
 

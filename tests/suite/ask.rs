@@ -701,7 +701,15 @@ fn a_pull_keeps_records_in_a_database() {
     let stored = std::fs::OpenOptions::new().read(true).write(true).open(&path).expect("a file");
     let backend = redb::backends::FileBackend::new(stored).expect("a backend");
     let loaded = WinsStore::open(backend).expect("a database").load().expect("records");
-    assert_eq!(loaded.maxima, [(Owner(A), VersionId(5)), (Owner(B), VersionId(9))]);
+    // The server itself is noted though it owns nothing: `--take-over` knows its copy by that.
+    assert_eq!(
+        loaded.maxima,
+        [
+            (Owner(A), VersionId(5)),
+            (Owner(B), VersionId(9)),
+            (Owner(Ipv4Addr::LOCALHOST), VersionId(0))
+        ]
+    );
     let mut records = loaded.records;
     records.sort_by_key(|record| record.version);
     let short: Vec<_> = records.iter().map(|r| (r.owner, r.version.0, r.kind, r.state)).collect();

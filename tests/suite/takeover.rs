@@ -108,6 +108,7 @@ fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty(
     let options = [&both[..], &["--take-over", &a, "--name", "NEW"]].concat();
     let said = expect_exit(4, &Server::arguments(address(187), &folders[1].store(), &options));
     assert!(said.contains("configured partners only") && !folders[1].store().exists(), "{said}");
+    assert!(!said.contains("--from"), "{said}");
     let new = Server::start(address(186), &folders[1], &options);
     assert_eq!(record(&new, "EARLY"), early);
     register(&old, "LATE");
@@ -143,4 +144,52 @@ fn metrics_count_requests_and_silent_connections_lock_nobody_out() {
         &Server::arguments(address(189), &Folder::new().store(), &["--metrics", &at]),
     );
     assert!(said.contains("--metrics"), "{said}");
+}
+
+#[test]
+fn the_lag_grows_with_a_dead_partner_and_not_with_an_idle_one() {
+    let folders = [(); 3].map(|()| Folder::new());
+    let idle = Server::start(address(190), &folders[0], &["--any-partner"]);
+    let start = |n, folder, partner: String| {
+        Server::start(address(n), folder, &["--pull-interval", "1s", "--partner", &partner])
+    };
+    let healthy = start(191, &folders[1], idle.address.to_string());
+    let alone = start(192, &folders[2], address(193).to_string());
+    let seconds = |server: &Server| {
+        std::thread::sleep(std::time::Duration::from_millis(200));
+        let counters = server.counters();
+        ["uptime_s", "replication_lag_s"].map(|it| counters[it].as_u64().expect(it))
+    };
+    assert!((0..300).any(|_| matches!(seconds(&healthy), [uptime, 0] if uptime > 2)));
+    let [uptime, lag] = seconds(&alone);
+    assert_eq!(lag, uptime);
+}
+
+#[test]
+fn mistakes_show_while_the_old_server_serves_and_cost_no_copy() {
+    let [first, second] = [(); 2].map(|()| Folder::new());
+    let [a, b] = [194, 195].map(|n| address(n).to_string());
+    let lmhosts = first.path().join("lmhosts").display().to_string();
+    fs::write(&lmhosts, "10.0.0.5 VAULT\n").expect("written");
+    let old = Server::start(
+        address(194),
+        &first,
+        &["--any-partner", "--partner", &b, "--static", &lmhosts],
+    );
+    let refused = |code, n, options: &[&str]| {
+        expect_exit(code, &Server::arguments(address(n), &second.store(), options))
+    };
+    assert!(!refused(4, 195, &["--take-over", &b]).contains("--port"));
+    for (option, value) in
+        [("--metrics", old.replication().to_string()), ("--record", lmhosts + "/x")]
+    {
+        assert!(refused(4, 194, &["--take-over", &a, option, &value]).contains(option));
+    }
+    pull(&old, &["--from", &b, "--store", &second.store().display().to_string()]);
+    assert!(refused(2, 195, &["--take-over", &b]).contains("a copy of another server"));
+    let mut new = Server::spawn(old.address, &second, &["--take-over", &a]);
+    new.says("3 static records, and now none came");
+    old.stop("KILL");
+    new.says("serving as");
+    learns(&new, "VAULT");
 }

@@ -118,6 +118,7 @@ const BANNED: [Ban; 12] = [
             ("cli/files.rs", "where the paths of a command lead"),
             ("cli/import.rs", "reads exports, writes the scenario"),
             ("cli/traffic.rs", "reads captures"),
+            ("serve/takeover.rs", "tries the place of a recording"),
             ("serve/copy.rs", "moves a copy to its place"),
             ("serve/platform.rs", "files of each system"),
             ("serve/opening.rs", "reads static mappings"),

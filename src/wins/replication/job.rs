@@ -33,6 +33,8 @@ pub(super) struct Job {
     /// Whether a lost association was opened once more already.
     pub(super) reopened: bool,
     pub(super) answered: u32,
+    /// Partners whose map came, and that have not failed since.
+    pub(super) heard: Vec<Ipv4Addr>,
     pub(super) stored: u32,
     /// Replicas compared, of a verification.
     pub(super) compared: usize,
@@ -112,6 +114,7 @@ impl Job {
     pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
         self.waiting = None;
         self.to_ask.retain(|&asked| asked != partner);
+        self.heard.retain(|&heard| heard != partner);
         self.offers.retain(|_, offer| offer.1 != partner || self.plan.is_some());
         if let Some(plan) = &mut self.plan {
             plan.retain(|fetch| fetch.from != partner);

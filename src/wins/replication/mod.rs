@@ -74,6 +74,7 @@ pub const REST_INTERVALS: u32 = 3;
 #[derive(Clone, Debug, Default)]
 struct PartnerState {
     next_pull: Option<SimTime>,
+    last_pull: SimTime,
     /// Pulls that failed in a row.
     failures: u32,
     /// Intervals still to be let pass.

@@ -15,6 +15,7 @@ use super::job::{Fetch, Job, JobKind, PullWait};
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
 use super::{AssociationUse, Ctx, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
+use crate::base::SimTime;
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
 use crate::wins::record::{NameRecord, VersionId};
@@ -26,6 +27,12 @@ use std::net::Ipv4Addr;
 pub const NAME_LEN_MAX: usize = 255;
 
 impl Replication {
+    /// When a pull from each pull partner last came to its end, with or without news; zero if none has.
+    pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
+        let pulled = self.partners.iter().zip(&self.states).filter(|(it, _)| it.pull.is_some());
+        pulled.map(|(partner, state)| (partner.address, state.last_pull))
+    }
+
     /// Goes on with the pull under way, or begins the next, until one has to wait.
     pub(super) fn advance(&mut self, ctx: &mut Ctx<'_>) {
         loop {
@@ -141,6 +148,7 @@ impl Replication {
         let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
         if let Some(partner) = job.to_ask.pop_front() {
             job.offer(partner, owners);
+            job.heard.push(partner);
             self.recovery.hear(partner, owners, ctx.core.own);
             self.answered(stream, partner);
         }
@@ -280,6 +288,11 @@ impl Replication {
         }
         match job.kind {
             JobKind::Standard => {
+                for &partner in &job.heard {
+                    if let Some(index) = self.partner(partner) {
+                        self.states[index].last_pull = ctx.now.time;
+                    }
+                }
                 self.reschedule_drifting(ctx);
                 let retries = ctx.core.profile.pull_retries;
                 let mut pulled_from =
