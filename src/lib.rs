@@ -15,7 +15,7 @@
 //! | `world` in each protocol | what it says to all of the above |
 //! | [`protocols`] | the list of them |
 //! | [`explore`], [`report`] | runs and sweeps, judged; what people read of them |
-//! | [`traffic`], [`audit`] | what captures of a living network show; who depends on WINS there |
+//! | [`traffic`], [`audit`], [`import`] | a living network: what captures show, who depends on WINS, its scenario |
 //! | [`serve`], [`cli`] | real sockets; the command line |
 //!
 //! A module uses only those before it in this table. `docs/design.md` tells how a packet, a fault and a

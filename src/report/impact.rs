@@ -17,7 +17,7 @@ const PAGE_LISTED_MAX: usize = 40;
 const MINUTE_NS: u64 = 60_000_000_000;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
-const OVERVIEW: [&str; 4] = ["plan", "cut off", "from names", "slowed or interrupted"];
+const OVERVIEW: [&str; 4] = ["plan", "hosts cut off", "from names", "slowed or interrupted"];
 const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the first such look-up; \
      caches and leases hide it for a while. takes: the longest look-up now, and one before. \
      Of several seeds the worst counts. Only names that the scenario's hosts ask for are judged.";
@@ -338,8 +338,8 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
                     ImpactKind::FailedBefore => "soft",
                 };
                 [
-                    td(class, what),
-                    format!("<td><code>{}</code></td>", escape(names)),
+                    td(&format!("t {class}"), what),
+                    format!("<td><code class=\"names\">{}</code></td>", escape(names)),
                     td("", who),
                     td("t", since),
                     td("t", takes),

@@ -5,14 +5,13 @@ use super::recent::{RecentKeys, apart, key_of};
 use super::seen::{SeenAnswers, is_host_name, short_name};
 use super::tables::{DNS_QUESTIONS, SeenTables};
 use crate::base::{SimDuration, WallTime, hash_bytes};
+pub(super) use crate::dns::{LLMNR_PORT, MDNS_PORT};
 use crate::wire::{NetbiosName, Suffix};
 use hickory_proto::op::{Message, MessageType, OpCode, ResponseCode};
 use hickory_proto::rr::{Name, RData, Record, RecordType};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-pub(super) const MDNS_PORT: u16 = 5353;
-pub(super) const LLMNR_PORT: u16 = 5355;
 /// Answers of mDNS go to all, and are kept under this client.
 pub(super) const ANY_CLIENT: Ipv4Addr = Ipv4Addr::UNSPECIFIED;
 /// Windows 10 was seen to wait 7 s for DNS before it asked by NetBIOS.

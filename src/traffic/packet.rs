@@ -8,7 +8,7 @@ use pcap_file::DataLink;
 use std::borrow::Cow;
 use std::net::SocketAddrV4;
 
-pub(super) const DNS_PORT: u16 = 53;
+pub(super) const DNS_PORT: u16 = crate::dns::PORT;
 /// LINKTYPE_LINUX_SLL2, which `tcpdump -i any` writes and the library has no name for.
 const COOKED_2: u32 = 276;
 

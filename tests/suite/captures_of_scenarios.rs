@@ -54,8 +54,9 @@ const OTHER_ON_3343: [&str; 2] = ["--disable-protocol", "msrcp"];
 /// Warnings and worse; notes and chats are about retransmissions and the like, which networks have.
 const SEVERITY_MAX: u32 = 0x0060_0000;
 
-/// What tshark says of the order of segments where some were lost on the way: true, and no fault.
-const ORDER: [&str; 2] = ["This frame is a (suspected)", "Previous segment(s) not captured"];
+/// What tshark says of segments that were lost on the way, and of queries that are repeated: true, and no
+/// fault.
+const ORDER: [&str; 3] = ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
 
 pub fn tshark_is_there() -> bool {
     let version = Command::new("tshark").arg("--version").stderr(Stdio::null()).output();

@@ -1,7 +1,7 @@
 //! What happens: the look-ups of every day, and the plans of retirement that this network allows.
 //!
 //! When replication has settled, look-ups run for an hour. Then a plan begins; one that has preparations
-//! stops the servers an hour later. Another hour shows what comes of it.
+//! stops the servers an hour later.
 
 use super::page::{TomlPage, name_text, text};
 use super::templates::templates;
@@ -15,6 +15,8 @@ use std::net::Ipv4Addr;
 const HOUR: SimDuration = SimDuration::from_hours(1);
 /// How long it takes to put another server in the place of one.
 const EXCHANGE: SimDuration = SimDuration::from_mins(5);
+/// From the last step to the end: an answer of DNS is kept for an hour, then the rarest name is asked again.
+const AFTERMATH: SimDuration = SimDuration::from_mins(100);
 /// Servers that get a plan of their own.
 const ONE_LESS_MAX: usize = 4;
 
@@ -29,7 +31,7 @@ pub struct PlanTimes {
 impl PlanTimes {
     pub fn of(network: &ImportedNetwork) -> PlanTimes {
         let work = network.settles_in();
-        PlanTimes { work, change: work + HOUR, end: work + HOUR * 3 }
+        PlanTimes { work, change: work + HOUR, end: work + HOUR * 2 + AFTERMATH }
     }
 }
 
