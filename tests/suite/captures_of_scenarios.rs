@@ -56,7 +56,8 @@ const SEVERITY_MAX: u32 = 0x0060_0000;
 
 /// What tshark says of segments that were lost on the way, and of queries that are repeated: true, and no
 /// fault.
-const ORDER: [&str; 3] = ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
+const ORDER: [&str; 3] =
+    ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
 
 pub fn tshark_is_there() -> bool {
     let version = Command::new("tshark").arg("--version").stderr(Stdio::null()).output();
