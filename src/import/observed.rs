@@ -258,14 +258,23 @@ impl Export {
         let renewal = server
             .renewal_interval
             .map(|it| ("renewal_interval", (at.clone(), SettingValue::Time(it))));
+        let is_unanswered = server.requests > 0 && server.answers == 0;
+        // A capture without any answer may have one direction only, or packets that are cut.
+        let has_answers = seen.servers.values().any(|it| it.answers > 0);
+        if is_unanswered && !has_answers {
+            let why = "this WINS server is taken to run, though it never answered; it may be dead already";
+            self.remarks.push(ExportRemark {
+                at: at.clone(),
+                kind: RemarkKind::Guessed,
+                why,
+                text: address.to_string(),
+            });
+        }
         self.servers.push(WinsServerFact {
             address: Some(address),
             settings: renewal.into_iter().collect(),
             partners: partners.collect(),
-            // A capture without any answer may have one direction only, or packets that are cut.
-            is_silent: server.requests > 0
-                && server.answers == 0
-                && seen.servers.values().any(|it| it.answers > 0),
+            is_silent: is_unanswered && has_answers,
             at,
             ..WinsServerFact::default()
         });

@@ -316,7 +316,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
     caveats(all).iter().for_each(|caveat| page.paragraph("not-judged", caveat));
     if all.len() > 1 {
         let class =
-            |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "fail" } else { "" };
+            |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "t fail" } else { "t" };
         let row = |one| {
             Vec::from_iter(
                 overview(one).iter().enumerate().map(|(n, cell)| td(class(one, n), cell)),

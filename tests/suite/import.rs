@@ -238,3 +238,13 @@ fn a_second_address_in_a_group_is_marked() {
     says(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);
     assert_eq!(databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)]["DC<20>"].1.len(), 2);
 }
+
+#[test]
+fn that_a_server_runs_which_never_answered_is_a_guess() {
+    let is_doubted = |net: &mut MadeUp| {
+        let exports = Export::of_traffic(&crate::audit::seen(&[&net.pcap()]));
+        ImportedScenario::of(&exports, &[]).summary.contains("never answered")
+    };
+    assert!(is_doubted(MadeUp::default().query((10, 137), crate::made_up::WINS, "ERP#20")));
+    assert!(!is_doubted(MadeUp::default().wins(10, "ERP#20", &[5])));
+}

@@ -41,7 +41,12 @@ const ORDER: [&str; 25] = [
 const LIST: (&str, &str) = ("protocols", "sim");
 
 /// Edges that the order would allow and the design forbids.
-const FORBIDDEN: [(&str, &str, &str); 19] = [
+const FORBIDDEN: [(&str, &str, &str); 24] = [
+    ("dns", "nbt", "the protocols do not know each other: a host joins them"),
+    ("dns", "wins", "the protocols do not know each other: a host joins them"),
+    ("dns", "dhcp", "the protocols do not know each other: a host joins them"),
+    ("browser", "dns", "the protocols do not know each other: a host joins them"),
+    ("cluster", "dns", "the protocols do not know each other: a host joins them"),
     ("browser", "nbt", "the protocols do not know each other: a host joins them"),
     ("browser", "wins", "the protocols do not know each other: a host joins them"),
     ("browser", "dhcp", "the protocols do not know each other: a host joins them"),
