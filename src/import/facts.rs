@@ -302,6 +302,10 @@ pub struct ExportRemark {
     pub text: String,
 }
 
+/// The reason of a remark that the answer has to repeat.
+pub const NEVER_ANSWERED: &str =
+    "this WINS server is taken to run, though it never answered; it may be dead already";
+
 /// What became of a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RemarkKind {
@@ -316,6 +320,9 @@ pub enum RemarkKind {
 }
 
 impl Export {
+    /// The format of what was seen on a wire.
+    pub const CAPTURE: &str = "capture";
+
     /// Whether it tells what a server holds; a script of static mappings does not.
     pub fn is_database(&self) -> bool {
         self.records.iter().any(|it| !it.is_static || it.owner.is_some())

@@ -66,7 +66,7 @@ impl Export {
     /// What captures show: an export for each file, and one for each server that replicates in it.
     pub fn of_traffic(seen: &SeenTraffic) -> Vec<Export> {
         let empty =
-            |file: &str| Export { file: file.into(), format: "capture", ..Export::default() };
+            |file: &str| Export { file: file.into(), format: Export::CAPTURE, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
         // A machine that had no lease for a while is there with its true address too.
         for (&address, host) in seen.hosts.iter().filter(|(address, _)| !address.is_link_local()) {
@@ -262,11 +262,10 @@ impl Export {
         // A capture without any answer may have one direction only, or packets that are cut.
         let has_answers = seen.servers.values().any(|it| it.answers > 0);
         if is_unanswered && !has_answers {
-            let why = "this WINS server is taken to run, though it never answered; it may be dead already";
             self.remarks.push(ExportRemark {
                 at: at.clone(),
                 kind: RemarkKind::Guessed,
-                why,
+                why: NEVER_ANSWERED,
                 text: address.to_string(),
             });
         }

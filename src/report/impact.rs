@@ -4,6 +4,7 @@ use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
 use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
 use crate::measure::impact::{Impact, ImpactKind, NameNeed};
+use crate::wire::name_calls::LookupWay;
 use serde::Serialize;
 
 /// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
@@ -115,13 +116,15 @@ fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
             format!("still found by {now}, after a time-out")
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
-        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now: {now}"),
+        ImpactKind::NotFound | ImpactKind::Interrupted => {
+            format!("{was}; now: {now}{}", LookupWay::hint(&was, now))
+        }
     }
 }
 
 fn listed(items: Vec<String>, most: usize) -> String {
     match items.split_at_checked(most) {
-        Some((shown, rest @ [_, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
+        Some((shown, rest @ [_, _, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
         _ => items.join(", "),
     }
 }

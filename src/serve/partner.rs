@@ -160,7 +160,7 @@ impl Puller {
             };
             self.records += records.len() as u64;
             if self.records > self.pulling.records_max {
-                let advice = self.pulling.advise("; --limit takes more, --owner one owner's alone");
+                let advice = self.pulling.advise("; --limit takes more");
                 return Err(self.too_many(self.pulling.records_max, "records", advice));
             }
             sink(owner.owner, records).map_err(AskError::Failed)?;

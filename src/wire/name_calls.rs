@@ -206,6 +206,13 @@ pub enum LookupWay {
 }
 
 impl LookupWay {
+    /// What to look into, if anything, when a name was found in one of the ways `before` and is missed as
+    /// `now` says; both in their [`LookupWay::words`].
+    pub fn hint(before: &str, now: &str) -> &'static str {
+        let had_it = before.split(' ').any(|word| word == LookupWay::Dns.words());
+        if had_it && now == LookupWay::NotInDns.words() { " (did its zone ask WINS?)" } else { "" }
+    }
+
     /// What follows "found by", or "not found:".
     pub fn words(self) -> &'static str {
         match self {

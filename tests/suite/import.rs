@@ -243,7 +243,7 @@ fn a_second_address_in_a_group_is_marked() {
 fn that_a_server_runs_which_never_answered_is_a_guess() {
     let is_doubted = |net: &mut MadeUp| {
         let exports = Export::of_traffic(&crate::audit::seen(&[&net.pcap()]));
-        ImportedScenario::of(&exports, &[]).summary.contains("never answered")
+        ImportedScenario::of(&exports, &[]).toml.contains("that never answered is taken to run")
     };
     assert!(is_doubted(MadeUp::default().query((10, 137), crate::made_up::WINS, "ERP#20")));
     assert!(!is_doubted(MadeUp::default().wins(10, "ERP#20", &[5])));

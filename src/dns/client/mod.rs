@@ -51,6 +51,11 @@ impl Resolver {
         (self.station.servers(), self.station.suffixes())
     }
 
+    /// Its primary suffix, or that of its lease.
+    pub fn domain(&self) -> Option<&DnsName> {
+        self.station.domain()
+    }
+
     /// What `ipconfig /displaydns` shows: names, until when they are kept, and the answers.
     pub fn cached(&self, now: SimTime) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
         self.station.cache.iter(now)

@@ -50,6 +50,11 @@ impl ResolverService {
         }
     }
 
+    /// Its primary suffix, or that of its lease.
+    pub(crate) fn domain(&self) -> Option<&DnsName> {
+        self.machine.domain()
+    }
+
     pub(crate) fn tell(&mut self, input: ResolverInput<'_>, desk: &mut Desk<'_>) {
         self.act(desk, |machine, now, out| machine.handle(input, now, out));
     }

@@ -144,9 +144,10 @@ impl IpconfigPage {
             IpconfigLabel::Address => {
                 machine.addresses.push((host?, None));
                 (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
-                // With /all, which shows the name, no line of WINS means that there is no server.
+                // With /all, which shows the name, no line of WINS or DNS means that there is no server.
                 if machine.name.is_some() {
                     options.wins.get_or_insert_default();
+                    options.dns.get_or_insert_default();
                 }
             }
             IpconfigLabel::Mask if self.has_address => {

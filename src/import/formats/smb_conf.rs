@@ -126,6 +126,12 @@ impl SmbConf {
                     (wins, broadcast) if broadcast < wins => NodeType::M,
                     _ => NodeType::H,
                 });
+                if place("host hosts").is_none() {
+                    machine.options.dns = Some(Vec::new());
+                    return Err(Objection::warning(
+                        "without `host` Samba does not ask DNS: here it has no DNS server, unless by a lease",
+                    ));
+                }
             }
             "interfaces" => interfaces(&list, machine)?,
             "dnsproxy" if flag(value)? => {

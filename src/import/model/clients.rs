@@ -24,6 +24,8 @@ const ACCENTED: [(&str, char); 8] = [
     ("ß", 's'),
     ("üùúû", 'u'),
 ];
+/// The machine that is asked for where no source has any name.
+pub(super) const STAND_IN: &str = "MADE-UP-SERVER";
 /// What the file calls other things.
 const RESERVED: [&str; 10] = [
     "core",
@@ -65,10 +67,7 @@ impl ImportedNetwork {
                 .iter()
                 .any(|it| it.lookups.iter().any(|it| it.asks_wins) || it.is_database());
         if !has_names && self.live_servers().next().is_some() {
-            self.add_client(&ClientFact {
-                name: Some("MADE-UP-SERVER".into()),
-                ..ClientFact::default()
-            });
+            self.add_client(&ClientFact { name: Some(STAND_IN.into()), ..ClientFact::default() });
         }
     }
 

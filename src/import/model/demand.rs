@@ -52,15 +52,37 @@ impl ImportedNetwork {
         let lacks_wins = self.live_servers().next().is_some()
             && !lookups().any(|it| it.asks_wins || it.needs_wins);
         if self.demands.is_empty() || lacks_wins {
-            self.guess_demand();
+            self.guess_demand(|_, _| true);
+            let what = match self.demands.is_empty() {
+                true => "nobody asks for anything: no source has names to ask for",
+                false => "who asks for what: all clients for a few likely names",
+            };
+            self.doubts.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
+        } else if self.has_database {
+            // A capture says nothing of the clients of another server, nor of those it was too short for.
+            let captures = exports.iter().filter(|it| it.format == Export::CAPTURE);
+            let shown = captures.flat_map(|it| &it.clients).flat_map(|it| &it.addresses);
+            let shown = shown.map(|it| it.0).chain(lookups().map(|it| it.client));
+            let shown = BTreeSet::from_iter(shown.map(|it| self.first_address(it)));
+            self.guess_demand(|address, it| it.owner.is_some() && !shown.contains(address));
         }
     }
 
-    fn guess_demand(&mut self) {
+    /// For the machines of which it is unknown what they ask for.
+    fn guess_demand(&mut self, is_unknown: impl Fn(&Ipv4Addr, &ImportedHost) -> bool) {
         let domains =
             BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
-        let (domains, servers) =
-            (Vec::from_iter(domains.into_iter().take(GUESSED_MAX)), self.infrastructure());
+        let servers = self.infrastructure();
+        let mut domains = Vec::from_iter(domains);
+        // Nobody is known to be a member: where DNS lists controllers, its domains are the likely ones.
+        let is_in_dns = |name: &NetbiosName| {
+            let mut listing = self.zones.iter().filter(|it| it.1.records.contains_key(CONTROLLERS));
+            listing.any(|(zone, _)| zone.split('.').next() == Some(&name.text().to_lowercase()))
+        };
+        if domains.iter().any(is_in_dns) {
+            domains.retain(is_in_dns);
+        }
+        domains.truncate(GUESSED_MAX);
         let is_listed = self.zones.values().any(|it| it.records.contains_key(CONTROLLERS));
         // Where it is open whether DNS lists controllers, only those ask who may be older than Windows 2000.
         let of_domains =
@@ -72,19 +94,14 @@ impl ImportedNetwork {
                         .iter()
                         .any(|name| it.computer.is_none_or(|own| own.base() != name.base()))
             };
-            let clients = self
-                .in_usual_scope()
-                .filter(|(address, it)| !servers.contains(address) && asks(it));
+            let clients = self.in_usual_scope().filter(|(address, it)| {
+                !servers.contains(address) && is_unknown(address, it) && asks(it)
+            });
             let hosts = Vec::from_iter(clients.map(|it| *it.0));
             if !hosts.is_empty() {
                 self.demands.push(ImportedDemand { hosts, names, every: SLOWEST, by, seen: None });
             }
         }
-        let what = match self.demands.is_empty() {
-            true => "nobody asks for anything: no source has names to ask for",
-            false => "who asks for what: all clients for a few likely names",
-        };
-        self.doubts.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
     }
 
     fn in_usual_scope(&self) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {

@@ -1,8 +1,9 @@
 //! What a capture saw goes before configurations and guesses; where the scenario cannot follow, its answer
 //! says so.
 
+use super::clients::STAND_IN;
 use super::network::{ImportedName, ImportedNetwork, joined};
-use crate::import::facts::{ClientFact, Export, LookupFact, OptionFacts};
+use crate::import::facts::{Cite, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
 use crate::measure::figures::{so_many, some_of};
 use crate::traffic::is_host_name;
 use crate::wire::name_service::NodeType;
@@ -72,20 +73,59 @@ impl ImportedNetwork {
     /// Whether a look-up must go past DNS to come out as it was seen to.
     pub(super) fn goes_past_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
-        if let Some((by, data)) = self.in_dns(lookup).cloned() {
-            if lookup.dns_denied {
-                let what = format_args!("{} in DNS, for {client}", name.text());
-                self.doubts.contradict(what, (&"no such name", at), (&joined(&data), &by));
-                return true;
-            }
-            let holder = self.holder_of(*name).map(|it| self.first_address(it));
-            let is_other =
-                |it: &String| it.parse().is_ok_and(|it| Some(self.first_address(it)) != holder);
-            if let Some(holder) = holder.filter(|_| data.iter().all(is_other)) {
-                self.doubts.contradictions.insert(format!("{} is {holder} in NetBIOS, asked for in {at}, but {} in DNS by {by}; both are kept", name.text(), joined(&data)));
-            }
+        if let Some((by, data)) = self.in_dns(lookup).filter(|_| lookup.dns_denied).cloned() {
+            let what = format_args!("{} in DNS, for {client}", name.text());
+            self.doubts.contradict(what, (&"no such name", at), (&joined(&data), &by));
+            return true;
         }
         lookup.skips_dns && !lookup.is_for_dns
+    }
+
+    /// Computers and static mappings: where each name leads in NetBIOS, and who says so.
+    fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Cite)> {
+        let records = self.records.values().filter(|it| it.is_active() && !it.is_group());
+        let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
+        let held = self.holders.iter().map(|((name, _), (address, at))| (*name, (*address, at)));
+        let all = records.chain(held).filter(|(name, _)| is_host_name(name));
+        all.map(|(name, leads)| (name.text().to_lowercase(), leads)).collect()
+    }
+
+    /// What DNS has under a short name, in any zone.
+    fn labelled(&self, label: &str) -> impl Iterator<Item = &ImportedName> {
+        let zones = self.zones.values().map(|it| &it.records).chain([&self.global_names]);
+        zones.filter_map(move |records| records.get(label))
+    }
+
+    /// A record in DNS that nobody has kept up does harm as soon as it is all there is.
+    pub(super) fn find_stale_records(&mut self) {
+        let mut stale = Vec::new();
+        for (label, (address, at)) in self.host_names() {
+            let holder = self.first_address(address);
+            let is_other =
+                |it: &String| it.parse().is_ok_and(|it| self.first_address(it) != holder);
+            for (by, data) in self.labelled(&label).filter(|it| it.1.iter().all(is_other)) {
+                let (name, data) = (label.to_uppercase(), joined(data));
+                stale.push(format!(
+                    "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are kept"
+                ));
+            }
+        }
+        self.doubts.contradictions.extend(stale);
+    }
+
+    /// Names that only WINS has, and that the scenario says nothing of. Static mappings come first: somebody
+    /// has missed them once.
+    fn unjudged_names(&self) -> Vec<String> {
+        let asked = self.demands.iter().flat_map(|it| &it.names);
+        let asked = BTreeSet::from_iter(asked.map(|it| it.text().to_lowercase()));
+        let mut all = self.host_names();
+        all.retain(|label, _| !asked.contains(label) && self.labelled(label).next().is_none());
+        let statics = self.records.values().filter(|it| it.is_static);
+        let statics = BTreeSet::from_iter(statics.map(|it| it.name.text().to_lowercase()));
+        let mut all = Vec::from_iter(all);
+        // By address, so that the same ones are named under other names.
+        all.sort_by_key(|(label, (address, _))| (!statics.contains(label), *address));
+        all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
     }
 
     /// Why a look-up that only WINS was seen to answer may not show as such.
@@ -123,10 +163,28 @@ impl ImportedNetwork {
             self.machines.values().filter(|it| it.guessed.contains_key("profile")).count();
         let masks = self.subnets.values().filter(|it| it.at.is_none()).count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
+        let guessed = self.demands.iter().filter(|it| it.seen.is_none());
+        let guessed = BTreeSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
+        let has_capture = exports.iter().flat_map(|it| &it.lookups).any(|it| it.asks_wins);
+        let unjudged = Some(self.unjudged_names()).filter(|it| !it.is_empty());
+        let is_doubted =
+            exports.iter().flat_map(|it| &it.remarks).any(|it| it.why == NEVER_ANSWERED);
         let all = [
-            self.demands.iter().any(|it| it.seen.is_none()).then(|| {
-                "who asks for what is guessed: import a capture taken at a WINS server".into()
+            counted(guessed, "machine").map(|it| match has_capture {
+                true => format!("who asks for what is guessed for {it} that no capture shows"),
+                false => {
+                    "who asks for what is guessed: import a capture taken at a WINS server".into()
+                }
             }),
+            unjudged.map(|it| {
+                format!(
+                    "not in DNS, and not judged since nobody asks for them here: {}",
+                    some_of(it)
+                )
+            }),
+            is_doubted.then(|| "a WINS server that never answered is taken to run".into()),
+            self.address_of(STAND_IN)
+                .map(|_| format!("{STAND_IN} stands for all that WINS may know")),
             self.dns_servers.is_empty().then(|| "no source shows DNS, so hosts have none".into()),
             (!self.dns_servers.is_empty() && !has_zone_file)
                 .then(|| "DNS knows only what it was seen to answer: import a zone file".into()),

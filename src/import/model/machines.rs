@@ -14,6 +14,7 @@ use std::net::Ipv4Addr;
 const HOST_NAMES_MAX: usize = 64;
 /// Further adapters of one host.
 const ADAPTERS_MAX: usize = 8;
+const NODE_TYPE: &str = "node type";
 const SERVES: ServerType = ServerType::NT_SERVER
     .with(ServerType::SQL_SERVER)
     .with(ServerType::PRINT_QUEUE)
@@ -50,10 +51,12 @@ impl ImportedNetwork {
                 && !record.is_static
             {
                 let machine = self.machine(address);
-
                 machine.owner = machine.owner.or(record.owner);
                 let node_type = record.node_type.filter(|_| !record.is_group());
-                machine.options.node_type = machine.options.node_type.or(node_type);
+                if let Some(node_type) = node_type.filter(|_| machine.options.node_type.is_none()) {
+                    machine.options.node_type = Some(node_type);
+                    machine.said.insert(NODE_TYPE, (format!("{node_type:?}"), record.at.clone()));
+                }
             }
         }
     }
@@ -297,6 +300,23 @@ impl ImportedNetwork {
                         (Some(said.clone()), Some(client.at.clone()))
                 }
                 _ => {}
+            }
+        }
+        let (options, on) = (&client.options, |on| String::from(if on { "on" } else { "off" }));
+        let settings = [
+            (NODE_TYPE, options.node_type.map(|it| format!("{it:?}"))),
+            ("DNS servers", options.dns.as_ref().map(joined)),
+            ("DNS domain", options.domain.clone()),
+            ("NetBIOS", options.netbios.map(on)),
+            ("DHCP", client.by_dhcp.map(on)),
+        ];
+        // A capture, which has no lines, shows only a part of each.
+        for (what, said) in settings.into_iter().filter(|_| client.at.line > 0) {
+            let Some(said) = said else { continue };
+            let (taken, by) = machine.said.entry(what).or_insert((said.clone(), client.at.clone()));
+            if *taken != said {
+                let what = format_args!("{what} of {address}");
+                self.doubts.contradict(what, (taken, by), (&said, &client.at));
             }
         }
         machine.options = machine.options.or(&client.options);

@@ -37,8 +37,10 @@ impl ImportedNetwork {
         network.set_clients_up();
         network.add_group_members();
         network.account_for_records();
+        network.call_as_dns_does();
         network.give_ids();
         network.add_demands(exports);
+        network.find_stale_records();
         network.add_caveats(exports);
         network
     }
@@ -59,6 +61,9 @@ impl ImportedNetwork {
         reservations.for_each(|it| self.add_reservation(it));
         // These are found by their names.
         clients().filter(|it| it.addresses.is_empty()).for_each(|it| self.add_client(it));
+        if !self.has_database && exports.iter().all(|it| it.format != Export::CAPTURE) {
+            self.hosts_of_zones().iter().for_each(|it| self.add_client(it));
+        }
         self.find_shared_addresses();
     }
 }

@@ -58,6 +58,8 @@ pub struct ImportedHost {
     pub options: OptionFacts,
     /// The file that lists its WINS servers.
     pub settings_at: Option<Cite>,
+    /// What files say of its other settings, each in words, with the first that does.
+    pub said: BTreeMap<&'static str, (String, Cite)>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,

@@ -15,6 +15,7 @@ const TWO_SITES: &str =
 
 impl ImportedNetwork {
     pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
+        let mut known = Vec::new();
         for fact in exports.iter().flat_map(|it| &it.dhcp) {
             let mut server = None;
             for scope in fact.scopes.iter().filter(|it| it.active) {
@@ -24,6 +25,13 @@ impl ImportedNetwork {
                 let (options, ranges) =
                     (scope.options.or(&fact.options), without(&scope.ranges, &scope.excluded));
                 let scope = ScopeFact { options, ranges, excluded: Vec::new(), ..scope.clone() };
+                // Another export of one server may say the same again. Two files that name none may be twins.
+                let whose = fact.server.clone().ok_or(&fact.at.file);
+                let said = (whose, ScopeFact { at: Cite::default(), ..scope.clone() });
+                if known.contains(&said) {
+                    continue;
+                }
+                known.push(said);
                 if !self.join_scope(&scope) {
                     let server =
                         *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));

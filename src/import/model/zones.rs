@@ -3,7 +3,9 @@
 
 use super::network::{ImportedNetwork, is_usable, joined};
 use crate::dns::{CONTROLLERS, DnsName};
-use crate::import::facts::{Cite, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
+use crate::import::facts::{
+    Cite, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -26,6 +28,15 @@ impl ImportedNetwork {
         }
         if !is_global && is_dns_name(&fact.name) {
             let zone = self.zones.entry(fact.name.clone()).or_default();
+            if let Some((taken, other)) = zone.wins.as_ref().zip(fact.wins.as_ref())
+                && taken.servers != other.servers
+            {
+                self.doubts.contradict(
+                    format_args!("WINS record of {}", fact.name),
+                    (&joined(&taken.servers), &taken.at),
+                    (&joined(&other.servers), &other.at),
+                );
+            }
             zone.wins = zone.wins.take().or(fact.wins.clone());
         }
         let is_data = |it: &String| {
@@ -62,6 +73,37 @@ impl ImportedNetwork {
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
             if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
                 self.doubts.contradict(full, (&joined(&*taken), by), (&joined(&data), &at));
+            }
+        }
+    }
+
+    /// The machines that zones have by one short name and one address, as far as they have no name yet. Of
+    /// several names for one address the first is taken.
+    pub(super) fn hosts_of_zones(&self) -> Vec<ClientFact> {
+        let mut hosts = BTreeMap::new();
+        for (label, (at, data)) in self.zones.values().flat_map(|it| &it.records) {
+            let address =
+                joined(data).parse().ok().filter(|it| is_usable(*it) && !label.contains('.'));
+            let is_named = |it: &Ipv4Addr| {
+                self.machines.get(&self.first_address(*it)).is_some_and(|it| it.computer.is_some())
+            };
+            if let Some(address) = address.filter(|it| !is_named(it)) {
+                hosts.entry(address).or_insert_with(|| ClientFact {
+                    at: at.clone(),
+                    name: Some(label.to_uppercase()),
+                    addresses: vec![(address, None)],
+                    ..ClientFact::default()
+                });
+            }
+        }
+        hosts.into_values().collect()
+    }
+
+    /// Machines that only their addresses were known of.
+    pub(super) fn call_as_dns_does(&mut self) {
+        for ClientFact { name, addresses, .. } in self.hosts_of_zones() {
+            if let Some(name) = name.filter(|_| self.is_taken(addresses[0].0)) {
+                self.call(addresses[0].0, &name);
             }
         }
     }

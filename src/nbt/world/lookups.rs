@@ -145,9 +145,10 @@ fn program(
 
 /// Whether a host knows that a domain's short name means its DNS domain. Of another it has the short name
 /// only.
-fn is_own_domain(plan: &WorldPlan, host: HostRef, target: LookupTarget) -> bool {
+fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupTarget) -> bool {
     let (asked, own) = (target.name.text(), plan.nbt_of(host).and_then(|nbt| nbt.domain));
-    let suffix = plan.resolver_of(host).and_then(|it| it.domain.as_ref());
+    let suffix =
+        world.host(host.id()).service::<ResolverService>().and_then(ResolverService::domain);
     match own {
         Some(_) => plan.domain_name(own) == asked,
         None => {
@@ -258,7 +259,7 @@ impl Stage<'_> {
             && !self.world.host(client.id()).address().is_unspecified()
         {
             let by = by.filter(|&by| {
-                by != AskingProgram::Locator || is_own_domain(self.plan, client, target)
+                by != AskingProgram::Locator || is_own_domain(self.plan, self.world, client, target)
             });
             let by = by.unwrap_or(match target.name.suffix() {
                 Suffix::SERVER => AskingProgram::Smb,

@@ -3,6 +3,7 @@
 use super::{captured, file, office, says, scenario, with_plan};
 use crate::loopback_support::{Folder, expect_exit};
 use crate::made_up::{MadeUp, WINS};
+use winstorm::import::facts::Export;
 
 fn cut_off(text: &str, plan: &str) -> u64 {
     with_plan(text, plan).impact.expect("an impact").cut_off
@@ -53,4 +54,77 @@ fn the_answer_says_what_it_rests_on() {
     );
     let without_wins = captured(&MadeUp::default().dns(20, "www.corp.example", &[30]).pcap());
     says(&scenario(&[office(), without_wins].concat()), &["who asks for what is guessed"]);
+}
+
+/// The made-up factory of the docs, without some of its files.
+fn factory(but: &str) -> Vec<Export> {
+    let names = ["dhcp.txt", "ipconfig.txt", "records.txt", "wins.txt", "zone.txt"];
+    names.into_iter().filter(|it| !but.contains(it)).map(|it| file(it, &of_factory(it))).collect()
+}
+
+fn of_factory(name: &str) -> String {
+    std::fs::read_to_string(format!("docs/retire/{name}")).expect("an export")
+}
+
+#[test]
+fn machines_that_a_capture_does_not_show_are_not_called_well() {
+    let one = captured(&MadeUp::default().wins(20, "ERP#20", &[30]).pcap());
+    let text = scenario(&[factory(""), one].concat());
+    says(&text, &["who asks for what is guessed for 21 machines that no capture shows"]);
+    assert!(cut_off(&text, "switch-off") >= 21, "{text}");
+}
+
+#[test]
+fn names_that_are_not_judged_are_named() {
+    let statics = (1..=9).map(|n| {
+        format!("10.20.1.2,\"SCADA{n:<10}\",32,17,0,0,0,{n},1,2147483647,1,10.20.1.{}\n", 40 + n)
+    });
+    let records = of_factory("records.txt") + &String::from_iter(statics);
+    let text = scenario(&[factory("records.txt"), vec![file("r.txt", &records)]].concat());
+    says(&text, &["not judged since nobody asks for them here: SCADA"]);
+}
+
+#[test]
+fn a_second_domain_takes_nobody_out_of_the_first() {
+    let lab = "10.20.1.2,\"LAB            \",28,17,2,0,0,7,0,1800028756,1,10.20.1.77\n";
+    let records = file("r.txt", &(of_factory("records.txt") + lab));
+    let text = scenario(&[factory("records.txt"), vec![records]].concat());
+    assert_eq!(cut_off(&text, "dns-first"), cut_off(&scenario(&factory("")), "dns-first"));
+}
+
+#[test]
+fn who_is_shown_not_to_use_dns_is_not_helped_by_it() {
+    let with = |export| cut_off(&scenario(&[vec![export], factory("")].concat()), "dns-first");
+    let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = 10.20.1.2\n\
+                 name resolve order = wins host bcast";
+    assert_eq!(with(file("smb.conf", &nas.replace(" host", ""))), with(file("smb.conf", nas)) + 1);
+    let press = of_factory("ipconfig.txt").replace("Windows NT", "Windows");
+    let desk = press.replace("press-1", "old-desk").replace("3.21", "3.9");
+    let without = String::from_iter(desk.split_inclusive('\n').filter(|it| !it.contains("DNS")));
+    assert_eq!(with(file("i.txt", &without)), with(file("i.txt", &desk)) + 1);
+}
+
+#[test]
+fn settings_and_zones_that_contradict_each_other_are_told() {
+    let press = of_factory("ipconfig.txt").replace("Hybrid", "Peer-Peer").replace("1.5", "1.6");
+    let zone = of_factory("zone.txt").replace("( 10.20.1.2 )", "( 10.20.3.2 )");
+    let stale = file("stale.txt", &of_factory("zone.txt").replace("1.10", "1.88"));
+    let others = vec![stale, file("i.txt", &press), file("z.txt", &zone)];
+    says(
+        &scenario(&[factory("zone.txt"), others].concat()),
+        &[
+            "node type of 10.20.3.21: H by ipconfig.txt:2 (taken), but P by i.txt:2",
+            "DNS servers of 10.20.3.21: 10.20.1.5 by ipconfig.txt:2 (taken), but 10.20.1.6 by i.txt:2",
+            "WINS record of factory.example: 10.20.1.2 by stale.txt:5 (taken), but 10.20.3.2 by z.txt:5",
+            "FILES is 10.20.1.10 in NetBIOS by records.txt:8, but 10.20.1.88 in DNS by stale.txt:9",
+        ],
+    );
+    let twice = scenario(&[factory(""), vec![file("again.txt", &of_factory("dhcp.txt"))]].concat());
+    assert!(!twice.contains("Contradictions"), "{twice}");
+}
+
+#[test]
+fn without_a_database_a_zone_tells_of_machines() {
+    let text = scenario(&factory("records.txt"));
+    says(&text, &["[host.wins-a.wins]", "desk-{1..12}"]);
 }
