@@ -5,6 +5,7 @@
 mod bytes;
 mod digest;
 mod fork;
+mod hashed;
 mod machine;
 mod prefetch;
 mod profile;
@@ -18,8 +19,9 @@ mod visible;
 pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use fork::{Fork, FreshChance};
+pub use hashed::{HashIndex, NameHash, NameNumbers};
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
-pub use prefetch::prefetch;
+pub use prefetch::{prefetch, prefetch_at};
 pub(crate) use profile::profile;
 pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};

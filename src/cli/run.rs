@@ -7,7 +7,9 @@ use super::files::apart_from;
 use super::signals::Signals;
 use super::trace::TraceFiles;
 use crate::base::SimTime;
-use crate::explore::{ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run};
+use crate::explore::{
+    ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run, threads,
+};
 use crate::measure::RunResult;
 use crate::report::{self, Extras, Folder};
 use crate::scenario::{HostRef, Plan, parse_moment};
@@ -26,6 +28,10 @@ pub(super) struct RunArguments {
     /// Run twice and compare; exit with 3 and the first difference if the runs are not the same.
     #[arg(long)]
     twice: bool,
+    /// With 2, measuring has a thread of its own; the result is the same. Default: 2, where there are two
+    /// processors.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
+    threads: Option<u8>,
     /// Write report, charts, measures and summary into this folder.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -89,6 +95,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
+        is_alone: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
@@ -160,7 +167,7 @@ fn asked_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     names.iter().map(host).collect()
 }
 
-/// Runs again, with nothing watching: the same history must come out.
+/// Runs again, on one thread and with nothing tracing: the same history must come out.
 fn twice(
     arguments: &RunArguments,
     name: &str,

@@ -33,9 +33,9 @@ struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     follow: Follow,
-    /// For conditions about each of many hosts: for which of them it is true, and how many those are. A
-    /// change at one host then costs one look, however many hosts there are.
-    members: Vec<bool>,
+    /// For conditions about each of many hosts: by host, whether it is true of one of them; and of how many it
+    /// is. A change at one host then costs one look, however many hosts there are.
+    members: Vec<Option<bool>>,
     good: usize,
     /// Of a goal after a step that was made: its clock starts once all this has come.
     awaits: Vec<Gone>,
@@ -123,9 +123,9 @@ impl Judge {
                     signal.pulse(at, true);
                 }
                 (How::Each(each), what) if (each.concerns)(what) => {
-                    let Ok(place) = each.hosts.binary_search(&host) else { continue };
+                    let Some(Some(member)) = members.get_mut(host.index()) else { continue };
                     let holds = (each.holds)(host, view);
-                    let was = std::mem::replace(&mut members[place], holds);
+                    let was = std::mem::replace(member, holds);
                     *good = *good + usize::from(holds) - usize::from(was);
                     let value = each.at_least.is_reached(*good as u64, each.hosts.len() as u64);
                     signal.set_by(at, value, || cause(happening, view));
@@ -189,10 +189,11 @@ impl Judge {
                 signal.set_first(match &expectation.plan.condition.how {
                     How::Level(level) => (level.now)(view),
                     How::Each(each) => {
-                        expectation.members =
-                            each.hosts.iter().map(|&host| (each.holds)(host, view)).collect();
-                        expectation.good =
-                            expectation.members.iter().filter(|&&holds| holds).count();
+                        for &host in &each.hosts {
+                            let holds = (each.holds)(host, view);
+                            expectation.members[host.index()] = Some(holds);
+                            expectation.good += usize::from(holds);
+                        }
                         Some(
                             each.at_least
                                 .is_reached(expectation.good as u64, each.hosts.len() as u64),
@@ -310,7 +311,7 @@ fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> 
         How::Event(..) => Follow::Signal(Signal::events(mode, stretches)),
         How::Level(_) | How::Each(_) => Follow::Signal(Signal::level(mode, stretches)),
     };
-    let members = vec![false; if let How::Each(each) = how { each.hosts.len() } else { 0 }];
+    let members = vec![None; if let How::Each(_) = how { plan.hosts.len() } else { 0 }];
     Expectation {
         plan: expect.clone(),
         mode,

@@ -2,13 +2,15 @@
 
 use super::damage::{Damages, labels};
 use super::impact::ImpactWatch;
+use super::timeline::Timeline;
+use super::watchers::Watchers;
 use crate::base::{SimDuration, SimTime};
 use crate::measure::lookups::{LookupResult, Lookups};
 use crate::measure::losses::Losses;
 use crate::measure::{Heading, Readings, Watcher, catalogue, faults, impact, network};
 use crate::net::MediumCounters;
 use crate::protocols::protocols;
-use crate::scenario::{Ended, Occurrence, Plan};
+use crate::scenario::{Ended, HostRef, Occurrence, Plan};
 use crate::sim::{Happening, LogEntry, What};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,11 +29,13 @@ pub(super) struct Measuring {
     pub(super) on: Vec<Option<bool>>,
     /// By number: how many entries, and one of each meaning.
     logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
-    pub(super) watchers: Vec<Box<dyn Watcher>>,
+    pub(super) watchers: Watchers,
 }
 
 impl Measuring {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Measuring {
+    /// `is_alone`: whether watchers may have a thread of their own.
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> Measuring {
+        let watchers = protocols().filter_map(|one| (one.watching.watcher)(&plan)).collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         Measuring {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
@@ -40,13 +44,13 @@ impl Measuring {
             damage: Damages::of(occurrences),
             on: vec![None; plan.hosts.len()],
             logged: BTreeMap::new(),
-            watchers: protocols().filter_map(|one| (one.watching.watcher)(&plan)).collect(),
+            watchers: Watchers::new(watchers, is_alone),
             plan,
         }
     }
 
-    /// Takes a happening; `note` is given what the timeline shall say of it.
-    pub(super) fn happened(&mut self, happening: &Happening<'_>, note: impl FnMut(String)) {
+    /// Takes a happening. The timeline gets what watchers say of it in the end, a trace at once.
+    pub(super) fn happened(&mut self, happening: &Happening<'_>, timeline: &mut Timeline) {
         let host = happening.host.0;
         match happening.what {
             What::Up => self.on[host as usize] = Some(true),
@@ -63,7 +67,12 @@ impl Measuring {
             }
             _ => {}
         }
-        self.watchers.iter_mut().filter_map(|watcher| watcher.happened(happening)).for_each(note);
+        if timeline.incidents.is_some() {
+            self.watchers.call_home();
+        }
+        let place = timeline.notable.len();
+        self.watchers
+            .hear(happening, place, |text| timeline.trace_note(happening.at, HostRef(host), text));
     }
 
     pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
@@ -84,6 +93,7 @@ impl Measuring {
         end: SimTime,
         occurrences: &[Occurrence],
         net: &MediumCounters,
+        watchers: &mut [Box<dyn Watcher>],
     ) -> Readings {
         for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
             self.damage.outage(outage);
@@ -108,7 +118,7 @@ impl Measuring {
             let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
             out.under(Heading::Names).extend(self.losses.measures(end, stale));
         }
-        self.of_faults(end, occurrences, net.sent, &mut out);
+        self.of_faults(end, occurrences, net.sent, watchers, &mut out);
         for (&id, (count, meanings)) in &self.logged {
             let measure = network::EVENTS.count(&[&id.to_string()], *count as f64);
             out.labels.insert(measure.name.clone(), catalogue::event_in_words(id.into(), meanings));
@@ -118,11 +128,18 @@ impl Measuring {
         all.push(network::PACKETS.count(&[], net.sent as f64));
         all.push(network::BYTES.count(&[], net.bytes as f64));
         all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
-        self.watchers.iter_mut().for_each(|watcher| watcher.end(end, &mut out));
+        watchers.iter_mut().for_each(|watcher| watcher.end(end, &mut out));
         out
     }
 
-    fn of_faults(&self, end: SimTime, occurrences: &[Occurrence], sent: u64, out: &mut Readings) {
+    fn of_faults(
+        &self,
+        end: SimTime,
+        occurrences: &[Occurrence],
+        sent: u64,
+        watchers: &[Box<dyn Watcher>],
+        out: &mut Readings,
+    ) {
         let out = out.under(Heading::Faults);
         let labels = labels(&self.plan, occurrences);
         for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
@@ -132,7 +149,7 @@ impl Measuring {
             let of = [labels[index].as_str()];
             self.damage.measures(index, of[0], self.lookups.count() > 0, out);
             if let Some(healed) = occurrence.until.filter(|&until| until <= end) {
-                out.extend(self.watchers.iter().filter_map(|one| one.after_fault(of[0], healed)));
+                out.extend(watchers.iter().filter_map(|one| one.after_fault(of[0], healed)));
             }
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_over_at_once;

@@ -29,6 +29,7 @@ mod tallies;
 mod timeline;
 mod tracer;
 mod watch;
+mod watchers;
 
 pub use build::BuildError;
 pub use each_entry::{Missed, WithoutEach, without_each_entry};

@@ -1,4 +1,4 @@
-//! The threads of a sweep: the one place below the command line that has any.
+//! The threads of a sweep.
 //!
 //! Each job runs on one thread, as if it were alone: jobs share nothing but the counter that hands them
 //! out. What comes out is handed to the caller in the order of the jobs, whichever ends first, so nothing a

@@ -7,6 +7,7 @@ use super::lanes::LaneRecorder;
 use super::narration::narrators;
 use super::tracer::{TraceLine, Tracer};
 use super::watch::Watch;
+use super::watchers::Watchers;
 use crate::base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
 use crate::measure::{Readings, RunResult};
 use crate::net::{Capture, Postmark};
@@ -32,6 +33,8 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether [`RunResult::lanes`] are wanted.
     pub lanes: bool,
+    /// Whether a second processor is free for those who measure. The result is the same.
+    pub is_alone: bool,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Are shown dispatched events in words.
@@ -80,6 +83,11 @@ impl kernel::Actors for Running {
         if happened || is_step {
             self.watch.judge.look_at_clocks(now, &self.world);
         }
+    }
+
+    #[inline]
+    fn prefetch(&self, upcoming: &Event) {
+        self.world.prefetch(upcoming);
     }
 }
 
@@ -151,7 +159,7 @@ fn run_observed<O: Observer>(
     let Built { mut kernel, mut world, places, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
-    let mut watch = Watch::new(plan.clone(), &occurrences);
+    let mut watch = Watch::new(plan.clone(), &occurrences, options.is_alone);
     if options.lanes {
         watch.lanes = LaneRecorder::new(plan, &occurrences);
     }
@@ -202,8 +210,12 @@ fn run_observed<O: Observer>(
     watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);
     let occurrences = &director.occurrences;
-    let Readings { measures, labels, mut series, histograms, impact } =
-        watch.measuring.end(end, occurrences, &world.net.totals());
+    let mut crew = watch.measuring.watchers.dismiss();
+    watch.timeline.add_notes(&mut crew);
+    let Readings { measures, labels, mut series, histograms, remarks, impact } =
+        watch.measuring.end(end, occurrences, &world.net.totals(), &mut crew.all);
+    // Conditions about stretches of time ask them once more.
+    watch.measuring.watchers = Watchers::new(crew.all, false);
     let measures: Vec<_> = measures
         .into_values()
         .flatten()
@@ -239,6 +251,7 @@ fn run_observed<O: Observer>(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
+        remarks,
         impact,
         why: None,
         lanes: watch.lanes.finish(),

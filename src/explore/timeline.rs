@@ -1,5 +1,6 @@
 //! The moments of a run that a reader wants to see, and its faults as they were.
 
+use super::watchers::{WatcherCrew, WatchersNote};
 use crate::base::{ActorId, SimTime};
 use crate::measure::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
 use crate::scenario::{
@@ -11,7 +12,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 /// Notable events kept; a storm has thousands of the same.
-const NOTABLE_MAX: usize = 400;
+pub(super) const NOTABLE_MAX: usize = 400;
 /// A step's line grows by its outcomes up to about so many bytes; a trace has them all.
 const STEP_TEXT_MAX: usize = 400;
 
@@ -142,11 +143,39 @@ impl Timeline {
 
     /// A moment for the timeline, or for a trace alone.
     fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
-        self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.clone(), Vec::new()));
+        self.trace_note(at, host, &what);
         if is_news {
             let who = self.plan.hosts[host.index()].name.clone();
             self.tell(NotableEvent { at, who, what, by: By::Host });
         }
+    }
+
+    /// A moment for a trace alone.
+    pub(super) fn trace_note(&mut self, at: SimTime, host: HostRef, what: &str) {
+        self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.into(), Vec::new()));
+    }
+
+    /// The run is over: what watchers have said takes its place among the other moments.
+    pub(super) fn add_notes(&mut self, crew: &mut WatcherCrew) {
+        let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
+        let mut all = Vec::new();
+        for WatchersNote { place, at, host, text } in crew.notes.drain(..) {
+            all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < place)).map(|it| it.1));
+            all.push(NotableEvent {
+                at,
+                who: self.plan.name_of(host).into(),
+                what: text,
+                by: By::Host,
+            });
+        }
+        all.extend(own.map(|it| it.1));
+        let mut of_hosts = 0;
+        all.retain(|moment| {
+            of_hosts += usize::from(moment.by != By::Step);
+            moment.by == By::Step || of_hosts <= NOTABLE_MAX
+        });
+        self.notable = all;
+        self.notable_left_out += crew.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
     /// What an operator or user has done, in words.

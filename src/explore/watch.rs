@@ -38,12 +38,12 @@ pub(super) fn witnesses(plan: &Arc<Plan>) -> Vec<Box<dyn Witness>> {
 }
 
 impl Watch {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Watch {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> Watch {
         Watch {
             witnesses: witnesses(&plan),
             narrators: Vec::new(),
             lanes: LaneRecorder::default(),
-            measuring: Measuring::new(plan.clone(), occurrences),
+            measuring: Measuring::new(plan.clone(), occurrences, is_alone),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             judge: Judge::new(plan.clone(), occurrences),
@@ -58,6 +58,7 @@ impl Watch {
         act: impl FnOnce(&mut Judge, &View<'_>) -> T,
     ) -> T {
         let (witnesses, watchers) = (&self.witnesses, &self.measuring.watchers);
+        let watchers = &|| &watchers.call_home().all[..];
         act(&mut self.judge, &View { plan: &self.plan, world, witnesses, watchers })
     }
 
@@ -74,7 +75,7 @@ impl Watch {
             for saying in self.narrators.iter_mut().filter_map(|one| one.tell(&happening, world)) {
                 self.timeline.trace(at, ActorId(host.0), || saying);
             }
-            self.measuring.happened(&happening, |text| self.timeline.note(at, host, text));
+            self.measuring.happened(&happening, &mut self.timeline);
             self.lanes.happened(&happening, &self.plan, world);
             self.timeline.happened(&happening, &self.witnesses, world);
             self.hear(at, director, |witness, out| witness.happened(&happening, world, out));
@@ -120,7 +121,7 @@ struct Hearing<'a> {
 impl Audience for Hearing<'_> {
     fn tell(&mut self, host: HostRef, what: What<'_>) {
         let happening = Happening { at: self.at, host: host.id(), what };
-        self.measuring.happened(&happening, |text| self.timeline.note(self.at, host, text));
+        self.measuring.happened(&happening, self.timeline);
     }
 
     fn note(&mut self, host: HostRef, text: String) {

@@ -25,6 +25,8 @@ measures! {
         "When the agreement began that still lasted at the end, counted from the start of the run.";
 }
 
+const ROW: u64 = 128;
+
 /// What one server's database looks like from outside.
 #[derive(Clone, Debug, Default)]
 struct ServerView {
@@ -41,8 +43,8 @@ pub struct Convergence {
     servers: Vec<ServerView>,
     /// Changes closer together than this share a point in the chart.
     grain: SimDuration,
-    /// When each version was given out by its owner.
-    assigned: BTreeMap<(Ipv4Addr, u64), SimTime>,
+    /// When each version was given out by its owner, in rows of versions that follow each other.
+    assigned: BTreeMap<(u32, u64), Box<[SimTime; ROW as usize]>>,
     /// Lag by (owner, receiving server).
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
@@ -71,12 +73,9 @@ impl Convergence {
         self.changed(server, now);
     }
 
-    /// A record changed: the exclusive or of its hash before and after, and by how much the number of
+    /// Records changed: the exclusive or of their hashes before and after, and by how much the number of
     /// active records changed.
     pub fn record_changed(&mut self, server: usize, difference: u64, active: i64, now: SimTime) {
-        if difference == 0 && active == 0 {
-            return;
-        }
         let view = &mut self.servers[server];
         view.fingerprint ^= difference;
         view.active += active;
@@ -85,12 +84,15 @@ impl Convergence {
 
     /// An owner gave a new version to a record.
     pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
-        self.assigned.insert((owner, version), now);
+        let row = self.assigned.entry((owner.to_bits(), version / ROW));
+        row.or_insert_with(|| Box::new([SimTime::MAX; _]))[(version % ROW) as usize] = now;
     }
 
     /// A server stored a replica, or the run is over and it should have.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let Some(&at) = self.assigned.get(&(owner, version)) else { return };
+        let row = self.assigned.get(&(owner.to_bits(), version / ROW));
+        let at = row.map(|row| row[(version % ROW) as usize]);
+        let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
         let lag = self.lag.entry((owner, server)).or_default();
         lag.record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));

@@ -49,6 +49,8 @@ pub struct RunResult {
     pub host_digests: Vec<(String, u64)>,
     /// What the scenario says without effect, or with another one than it seems.
     pub notes: Vec<Note>,
+    /// What a reader must know of how it went, since no figure says it by itself: that servers were overloaded.
+    pub remarks: Vec<String>,
     /// Hosts and things over time, if somebody has asked.
     pub lanes: Vec<TimeLane>,
     /// Stretches of it in words, likewise.

@@ -8,7 +8,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 
 /// Measures for one protocol.
-pub trait Watcher: Any {
+pub trait Watcher: Any + Send {
     /// Something happened to a host. Returned is what the timeline shall say of it.
     fn happened(&mut self, happening: &Happening<'_>) -> Option<String>;
 
@@ -67,6 +67,8 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// What they draw as distributions.
     pub histograms: Vec<Histogram>,
+    /// What a reader must be told, since no figure says it by itself.
+    pub remarks: Vec<String>,
     /// What has come of a change.
     pub impact: Option<super::impact::Impact>,
 }
@@ -98,6 +100,11 @@ impl Counts {
     pub fn add(&mut self, measure: &'static Definition, more: u64) {
         let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, measure));
         found.expect("what is counted is among the counts").1 += more;
+    }
+
+    /// How many of one of them there are.
+    pub fn get(&self, measure: &'static Definition) -> u64 {
+        self.0.iter().filter(|(own, _)| std::ptr::eq(*own, measure)).map(|it| it.1).sum()
     }
 
     /// The measures; `parts` as in [`Definition::count`].

@@ -35,4 +35,6 @@ pub struct WinsInstall {
     /// Whether it is a cluster's: it starts as a resource, with the database on a shared disk, never by
     /// itself.
     pub clustered: bool,
+    /// Whether its database is a `redb` file even on the host's own disk, where nobody else reads the bytes.
+    pub has_file: bool,
 }

@@ -59,6 +59,8 @@ pub trait Effects {
     fn stream_close(&mut self, stream: StreamId);
     /// The database changes with the next commit. `turned` is the change of the record's state, if any.
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>);
+    /// What takes back the change that follows, if the server was asked to tell.
+    fn undo(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>) {}
     /// Something worth counting or logging happened.
     fn observe(&mut self, observation: &Observation);
     /// An announcement for other servers leaves from port 42. A world without multicast leaves it out.
@@ -154,9 +156,9 @@ impl NameHost {
         }));
     }
 
-    /// The server's process is gone, with everything it held in memory.
-    pub fn remove_server(&mut self) {
-        self.server = None;
+    /// The server's process is gone, with everything that waited beside it.
+    pub fn remove_server(&mut self) -> Option<WinsServer> {
+        self.server.take().map(|server| server.wins)
     }
 
     /// From now on everything both machines do is folded into a digest.
@@ -436,6 +438,7 @@ impl NameHost {
                     };
                     fx.store(op, &out, turned);
                 }
+                WinsOutput::Undo(ref op) => fx.undo(op, &out),
                 WinsOutput::Observe(ref observation) => fx.observe(observation),
                 WinsOutput::Connect { stream, to } => {
                     server.fold(1, u64::from(stream.0), to, &[]);

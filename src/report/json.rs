@@ -2,7 +2,7 @@
 //!
 //! Keys stand in a fixed order and measures in that of the run. The digest is sixteen hex digits, because a
 //! number of 64 bits does not survive programs that read numbers as floats. A figure that was never
-//! measured is `null`. `faults`, `timeline`, `notes`, `why` and `swarm` are there
+//! measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm` are there
 //! only if there were any.
 
 use super::impact::{self, ImpactLine};
@@ -35,6 +35,8 @@ struct RunSummary<'a> {
     timeline: Vec<TimelineEntry>,
     #[serde(skip_serializing_if = "<[Note]>::is_empty")]
     notes: &'a [Note],
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    remarks: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     why: Vec<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -110,6 +112,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         timeline: entries(result),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
+        remarks: &result.remarks,
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
     }

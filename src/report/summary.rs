@@ -98,6 +98,13 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
         );
         reasons(&mut out, &why.brief, style);
     }
+    if !result.remarks.is_empty() {
+        heading(&mut out, "remarks", style);
+        result
+            .remarks
+            .iter()
+            .for_each(|it| out.push_str(&format!("  {}\n", hanging(it, 4, style.width))));
+    }
     faults(&mut out, result, style);
     steps(&mut out, result, style);
     if !result.only_asks() {

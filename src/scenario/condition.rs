@@ -124,16 +124,17 @@ pub struct View<'a> {
     pub world: &'a World,
     /// Who says what is true.
     pub witnesses: &'a [Box<dyn Witness>],
-    /// Who measures.
-    pub watchers: &'a [Box<dyn Watcher>],
+    /// Who measures. They may have to be called first.
+    pub watchers: &'a dyn Fn() -> &'a [Box<dyn Watcher>],
 }
 
 impl<'a> View<'a> {
     /// The witness or watcher of one type.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
-        let witnesses = self.witnesses.iter().map(|one| &**one as &dyn Any);
-        let watchers = self.watchers.iter().map(|one| &**one as &dyn Any);
-        witnesses.chain(watchers).find_map(|one| one.downcast_ref())
+        let witness = self.witnesses.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
+        witness.or_else(|| {
+            (self.watchers)().iter().find_map(|one| (&**one as &dyn Any).downcast_ref())
+        })
     }
 }
 

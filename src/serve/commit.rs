@@ -97,16 +97,8 @@ impl Committer {
 
     /// Adds a change to the next commit.
     pub(super) fn gather(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        let group = &mut self.gathering;
-        let mut copy = |range| group.write(|buf| buf.extend_from_slice(out.bytes(range)));
-        let op = match *op {
-            StoreOp::Put { record } => StoreOp::Put { record: copy(record) },
-            StoreOp::Delete { key } => StoreOp::Delete { key: copy(key) },
-            StoreOp::OwnerMaximum { .. }
-            | StoreOp::ForgetOwner { .. }
-            | StoreOp::ReserveVersions { .. } => *op,
-        };
-        group.push(WinsOutput::Store(op));
+        let op = op.copied(out, &mut self.gathering);
+        self.gathering.push(WinsOutput::Store(op));
     }
 
     /// Hands the gathered changes over. Only when no commit is under way.

@@ -36,7 +36,7 @@ pub use lease::{DiskLease, Drive};
 /// The smallest unit a disk writes as a whole; a power cut tears writes at its multiples.
 pub const SECTOR_BYTES: usize = 512;
 /// Files are held in pages of this size, and a page nobody wrote takes no memory.
-const PAGE_BYTES: usize = 4096;
+pub const PAGE_BYTES: usize = 4096;
 
 /// What a disk costs and holds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -156,6 +156,8 @@ enum DiskChange {
         from: usize,
         old: FileImage,
     },
+    /// Pages whose bytes nobody keeps.
+    Pages,
     Sync,
 }
 
@@ -201,7 +203,7 @@ impl Disk {
         let len = state.files[file].len;
         let mut bytes = vec![0; len as usize];
         state.files[file].read(0, &mut bytes);
-        state.count_read(bytes.len());
+        state.count_reads(1, bytes.len());
         Ok((len > 0).then_some(bytes))
     }
 
@@ -246,7 +248,7 @@ impl Disk {
         let content = file.and_then(|file| state.files[file].content());
         if let Some(content) = &content {
             state.alive()?;
-            state.count_read(content.size() as usize);
+            state.count_reads(1, content.size() as usize);
         }
         Ok(content)
     }
@@ -420,10 +422,10 @@ impl DiskState {
         self.params.write + self.params.per_page * bytes as u64 / PAGE_BYTES as u64
     }
 
-    fn count_read(&mut self, bytes: usize) {
-        self.counters.reads += 1;
+    fn count_reads(&mut self, reads: u64, bytes: usize) {
+        self.counters.reads += reads;
         let cost = self.params.read + self.params.per_page * bytes as u64 / PAGE_BYTES as u64;
-        self.read_cost += cost * self.slow_factor;
+        self.read_cost += cost * reads * self.slow_factor;
     }
 
     fn note(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
@@ -554,7 +556,7 @@ impl DiskOperation {
             DiskChange::Rename { from, old } => {
                 files[*from] = std::mem::replace(image, std::mem::take(old))
             }
-            DiskChange::Sync => {}
+            DiskChange::Pages | DiskChange::Sync => {}
         }
     }
 
@@ -593,6 +595,23 @@ impl DiskOperation {
 }
 
 impl DiskFile {
+    /// Reads and writes so many pages, one at a time, of which only the cost counts.
+    ///
+    /// # Errors
+    /// As for any other call.
+    pub fn move_pages(&self, read: u64, written: u64) -> io::Result<()> {
+        let mut state = self.reach()?;
+        state.count_reads(read, PAGE_BYTES);
+        if written > 0 {
+            state.take_operation()?;
+            let cost = state.write_cost(PAGE_BYTES) * written;
+            state.note(self.file, DiskChange::Pages, cost);
+            state.counters.writes += written - 1;
+            state.counters.bytes_written += written * PAGE_BYTES as u64;
+        }
+        Ok(())
+    }
+
     /// The disk, if a call through this handle may go on.
     fn reach(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let mut state = self.disk.state();
@@ -616,7 +635,7 @@ impl redb::StorageBackend for DiskFile {
             return state.refuse(io::ErrorKind::UnexpectedEof, "read beyond the end of the file");
         }
         state.files[self.file].read(offset, out);
-        state.count_read(out.len());
+        state.count_reads(1, out.len());
         Ok(())
     }
 

@@ -156,6 +156,7 @@ impl DiskState {
                     DiskChange::SetLen { old, new, cut } => {
                         DiskChange::SetLen { old: *old, new: *new, cut: cut.clone() }
                     }
+                    DiskChange::Pages => DiskChange::Pages,
                     DiskChange::Replace { old, new } => {
                         DiskChange::Replace { old: old.clone(), new: new.clone() }
                     }

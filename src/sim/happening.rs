@@ -65,15 +65,27 @@ pub enum What<'a> {
 }
 
 /// What a protocol tells those who watch for it.
-pub trait News: Any + Debug {
+pub trait News: Any + Debug + Send + Sync + Retell {
     /// Whether a role that scenarios name hosts by, such as the owner of a group, may be another host's now.
     fn moves_roles(&self) -> bool {
         false
     }
 }
 
+/// News can be copied into another list, whatever its type.
+pub trait Retell {
+    /// As [`Happenings::tell`].
+    fn retell(&self, at: SimTime, host: HostId, list: &mut Happenings);
+}
+
+impl<T: News + Clone> Retell for T {
+    fn retell(&self, at: SimTime, host: HostId, list: &mut Happenings) {
+        list.tell(at, host, self.clone());
+    }
+}
+
 /// A host has lost all that was on its disk, whether it was up or not.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct DiskWiped;
 
 impl News for DiskWiped {}
@@ -139,7 +151,7 @@ enum Entered {
     Shelved { shelf: usize, place: usize },
 }
 
-trait Shelf: Any + Debug {
+trait Shelf: Any + Debug + Send {
     fn at(&self, place: usize) -> &dyn News;
     fn empty(&mut self);
 }
@@ -171,6 +183,27 @@ impl Happenings {
         let all: &mut Vec<T> = all.downcast_mut().expect("it was found, or made, for these");
         self.list.push((at, host, Entered::Shelved { shelf, place: all.len() }));
         all.push(news);
+    }
+
+    /// Adds a copy of what happened; not of addresses that it points at.
+    #[inline]
+    pub fn keep(&mut self, &Happening { at, host, what }: &Happening<'_>) {
+        let plain = match what {
+            What::Told(_, news) => return news.retell(at, host, self),
+            What::Up => What::Up,
+            What::Down(how) => What::Down(how),
+            What::Paused(stands) => What::Paused(stands),
+            What::Moved => What::Moved,
+            What::Logged(entry) => What::Logged(entry),
+            What::QueueFull => What::QueueFull,
+            What::Program { program, runs } => What::Program { program, runs },
+            What::Registry => What::Registry,
+            What::BusReset { dropped, is_fault } => What::BusReset { dropped, is_fault },
+            What::ReservationLost => What::ReservationLost,
+            What::VolumeChecked { status } => What::VolumeChecked { status },
+            What::Violated(violation) => What::Violated(violation),
+        };
+        self.push(at, host, plain);
     }
 
     /// All of them, in order.

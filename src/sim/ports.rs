@@ -4,8 +4,9 @@
 //! the protocol that owns the port, and a service says which topics it listens for. To everybody else it is a
 //! packet that they drop, and nobody is woken to drop it.
 
+use crate::base::NameNumbers;
 use crate::net::SubnetId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a broadcast is about: a NetBIOS name, the address of an adapter; the same for all where a protocol
 /// makes no difference.
@@ -25,16 +26,24 @@ pub enum Addressees {
 /// Reads from a payload whom it concerns.
 pub type ReadTopic = fn(&[u8]) -> Addressees;
 
-/// That a host listens: port and topic, whether as a member of many, and the host. One flat entry each, as
-/// most names have one listener: a set of their own would cost more than the host that bears the name.
-type Listener = (u16, Topic, bool, u32);
+/// Who listens on one port of one subnet.
+#[derive(Debug, Default)]
+struct Listeners {
+    topics: NameNumbers,
+    /// By topic: one listener. Most have no other, and a set of their own would cost more than the host that
+    /// bears the name.
+    first: Vec<(u32, Ear)>,
+    /// The others, by topic and whether as members of many: a bit for each of 64 hosts that follow each other.
+    others: BTreeMap<(u32, bool, u32), u64>,
+    /// By topic: whether there ever were others.
+    has_others: Vec<bool>,
+}
 
 /// Every port with a protocol, and who listens where.
 #[derive(Debug, Default)]
 pub(super) struct Ports {
     readers: Vec<(u16, ReadTopic)>,
-    /// By subnet, as far as anybody listened there.
-    listeners: Vec<BTreeSet<Listener>>,
+    listeners: BTreeMap<(SubnetId, u16), Listeners>,
     /// Subnet and port, and host and service that want every broadcast there.
     overhearing: BTreeSet<((SubnetId, u16), (usize, usize))>,
 }
@@ -55,19 +64,24 @@ impl Ports {
         host: u32,
         how: Ear,
     ) {
-        // Hosts come to subnets on which none stood at first.
-        let subnets = on.0 as usize + 1;
-        if self.listeners.len() < subnets {
-            self.listeners.resize_with(subnets, BTreeSet::new);
+        let there = self.listeners.entry((on, port)).or_default();
+        let topic = there.topics.number(&topic);
+        if topic == there.first.len() {
+            there.first.push((host, how));
+            there.has_others.push(false);
         }
-        let there = &mut self.listeners[on.0 as usize];
+        if there.first[topic].0 == host {
+            there.first[topic].1 = how;
+            return;
+        }
+        there.has_others[topic] = true;
         for (member, ear) in [(false, Ear::Alone), (true, Ear::Member)] {
-            let listener = (port, topic, member, host);
+            let (row, bit) = ((topic as u32, member, host / 64), 1 << (host % 64));
             if how == ear {
-                there.insert(listener)
-            } else {
-                there.remove(&listener)
-            };
+                *there.others.entry(row).or_default() |= bit;
+            } else if let Some(bits) = there.others.get_mut(&row) {
+                *bits &= !bit;
+            }
         }
     }
 
@@ -93,10 +107,20 @@ impl Ports {
             Addressees::Alone(topic) => (topic, true),
             Addressees::Nobody => return,
         };
-        let Some(there) = self.listeners.get(on.0 as usize) else { return };
-        let first = hosts.len();
-        let last = (port, topic, !alone, u32::MAX);
-        hosts.extend(there.range((port, topic, false, 0)..=last).map(|listener| listener.3));
+        let Some(there) = self.listeners.get(&(on, port)) else { return };
+        let Some(topic) = there.topics.find(&topic) else { return };
+        let (first, (host, how)) = (hosts.len(), there.first[topic]);
+        hosts.extend((how == Ear::Alone || how == Ear::Member && !alone).then_some(host));
+        if there.has_others[topic] {
+            let others = (topic as u32, false, 0)..=(topic as u32, !alone, u32::MAX);
+            for (&(.., row), &bits) in there.others.range(others) {
+                let left =
+                    std::iter::successors(Some(bits), |bits| Some(bits & bits.wrapping_sub(1)));
+                hosts.extend(
+                    left.take_while(|&bits| bits != 0).map(|bits| row * 64 + bits.trailing_zeros()),
+                );
+            }
+        }
         hosts[first..].sort_unstable();
     }
 }

@@ -14,7 +14,9 @@ use super::kind;
 use super::ports::{Ports, ReadTopic};
 use super::service::{Heard, HostNotice, Service};
 use super::sharing::JoinedBus;
-use crate::base::{ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams};
+use crate::base::{
+    ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams, prefetch,
+};
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
     StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
@@ -323,6 +325,18 @@ impl World {
             _ => return Some(event),
         }
         None
+    }
+
+    /// See [`super::kernel::Actors::prefetch`].
+    #[inline]
+    pub fn prefetch(&self, upcoming: &Event) {
+        if upcoming.payload & NETWORK_EVENT != 0 {
+            self.net.prefetch(upcoming.payload);
+        }
+        if let Some(host) = self.hosts.get(upcoming.target.0 as usize) {
+            prefetch(&host.life);
+            prefetch(&host.services);
+        }
     }
 
     /// A broadcast wakes those whom it concerns.

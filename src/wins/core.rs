@@ -40,6 +40,8 @@ pub struct Core {
     pub verifications_wanted: Vec<Owner>,
     /// What happened since the start.
     pub counters: Counters,
+    /// Whether each change of a record comes with a [`WinsOutput::Undo`].
+    pub(super) tells_undo: bool,
     versions: VersionCounter,
     store_ops: u64,
     /// Replicas that came and are neither stored nor refused: a holder is being asked, or they wait for a
@@ -133,6 +135,7 @@ impl Core {
             demands_wanted: Vec::new(),
             verifications_wanted: Vec::new(),
             counters: Counters::default(),
+            tells_undo: false,
             versions: VersionCounter::default(),
             store_ops: 0,
         }
@@ -144,7 +147,15 @@ impl Core {
         let (name, kind, state) = (record.name, record.kind, record.state);
         let listed = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
         let members = listed.then(|| record.members.clone());
+        let key = self
+            .tells_undo
+            .then(|| out.write(|buf| NameRecord::encode_key(&name, &record.scope, buf)));
         let old = self.names.put(record);
+        match (&old, key) {
+            (Some(old), _) => self.tell_replaced(old, out),
+            (None, Some(key)) => out.push(WinsOutput::Undo(StoreOp::Delete { key })),
+            (None, None) => {}
+        }
         self.store(StoreOp::Put { record: bytes }, out);
         if let (Some(old), Some(members)) = (&old, members)
             && !old.addresses().eq(members.iter().map(|m| m.address))
@@ -167,10 +178,18 @@ impl Core {
     ) -> Option<NameRecord> {
         let old = self.names.remove(name, scope)?;
         let key = out.write(|buf| NameRecord::encode_key(name, scope, buf));
+        self.tell_replaced(&old, out);
         self.store(StoreOp::Delete { key }, out);
         let (name, kind, before) = (*name, old.kind, Some(old.state));
         self.observe(Observation::State { name, kind, before, after: None }, out);
         Some(old)
+    }
+
+    fn tell_replaced(&self, old: &NameRecord, out: &mut Outbox<WinsOutput>) {
+        if self.tells_undo {
+            let record = out.write(|buf| old.encode(buf));
+            out.push(WinsOutput::Undo(StoreOp::Put { record }));
+        }
     }
 
     /// The next own version for this name. `None` when the reserve is not durable yet: drop the request,
@@ -180,7 +199,10 @@ impl Core {
         name: NetbiosName,
         out: &mut Outbox<WinsOutput>,
     ) -> Option<VersionId> {
-        let version = self.versions.assign()?;
+        let Some(version) = self.versions.assign() else {
+            self.observe(Observation::NoVersion { name }, out);
+            return None;
+        };
         self.changes.increments = self.changes.increments.saturating_add(1);
         self.observe(Observation::VersionAssigned { name, owner: self.own, version }, out);
         Some(version)
@@ -268,7 +290,7 @@ impl Core {
     /// Asks the store for a further block of versions when that is due. The server calls it after every
     /// input.
     pub fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
-        if let Some(upto) = self.versions.wanted() {
+        if let Some(upto) = self.versions.wanted(self.names.len()) {
             let ticket = self.store(StoreOp::ReserveVersions { upto }, out);
             self.versions.asked(upto, ticket);
         }

@@ -4,7 +4,7 @@ pub use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::record::{NameKind, Owner, RecordState, VersionId};
-use crate::base::ByteRange;
+use crate::base::{ByteRange, Outbox};
 use crate::wire::name_service::NamePacket;
 use crate::wire::{NetbiosName, ScopeId};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -244,6 +244,9 @@ pub enum WinsOutput {
     },
     /// Write to the database. Each one counts as one ticket.
     Store(StoreOp),
+    /// What takes back the change of a record that follows, if the world has asked for that
+    /// ([`super::WinsServer::tell_undo`]).
+    Undo(StoreOp),
     /// Copy the database, with everything stored so far, to the backup folder; answered by
     /// [`WinsInput::BackupDone`], except at stop.
     Backup(BackupReason),
@@ -339,6 +342,11 @@ pub enum Observation {
         /// What was asked.
         request: RequestKind,
         /// About which name.
+        name: NetbiosName,
+    },
+    /// A record needs a version, and none is left until a commit has reserved more.
+    NoVersion {
+        /// Its name.
         name: NetbiosName,
     },
     /// A registration beyond the burst threshold was answered early.
@@ -470,6 +478,20 @@ pub enum Observation {
     },
     /// The event log got an entry, and what it is about.
     Logged(WinsEvent, About),
+}
+
+impl StoreOp {
+    /// The same with its bytes in another outbox.
+    pub fn copied<T>(&self, from: &Outbox<WinsOutput>, to: &mut Outbox<T>) -> StoreOp {
+        let mut copy = |range| to.write(|buf| buf.extend_from_slice(from.bytes(range)));
+        match *self {
+            StoreOp::Put { record } => StoreOp::Put { record: copy(record) },
+            StoreOp::Delete { key } => StoreOp::Delete { key: copy(key) },
+            StoreOp::OwnerMaximum { .. }
+            | StoreOp::ForgetOwner { .. }
+            | StoreOp::ReserveVersions { .. } => *self,
+        }
+    }
 }
 
 impl StreamId {

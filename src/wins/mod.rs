@@ -54,7 +54,7 @@ pub use io::{
 pub use lmhosts::{LmhostsEntry, LmhostsRemark, lmhosts_remarks, parse_lmhosts};
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
-pub use names::NameTable;
+pub use names::{NameTable, RecordPool};
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
 pub use planted::WinsMistake;
 pub use profile::{

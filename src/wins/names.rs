@@ -2,30 +2,30 @@
 //!
 //! There is no change log: what a partner lacks is a range of (owner, version), and what has expired is a
 //! range of stamps, so both cost what they return (MS-WINSRA 3.3.5.2). Records live in numbered slots;
-//! the three indexes hold slot numbers. A record with one address costs 80 bytes in its slot and 40 to 50 in
-//! the indexes; `tests/memory/records.rs` holds that.
+//! the three indexes hold slot numbers. A record with one address costs 80 bytes in its slot, or 16 if tables
+//! share it, and 40 to 50 in the indexes; `tests/memory/records.rs` holds that.
 //!
 //! Promised: the indexes always agree with the records; an owner's maximum never falls because records
 //! were deleted.
 
-mod hashed;
+mod slots;
 mod sorted;
 
-use self::hashed::HashIndex;
+pub use self::slots::RecordPool;
+
+use self::slots::RecordSlots;
 use self::sorted::SortedIndex;
 use super::record::{NameRecord, Owner, VersionId};
-use crate::base::WallTime;
+use crate::base::{HashIndex, NameHash, WallTime};
 use crate::wire::{NetbiosName, ScopeId};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-
-/// Slots that are allocated together: the table grows by 80 KB at a time and never moves a million records.
-const SLOTS: usize = 1024;
 
 /// Every record a WINS server knows.
 #[derive(Clone, Debug, Default)]
 pub struct NameTable {
-    slots: Vec<Vec<Option<NameRecord>>>,
+    slots: RecordSlots,
     free: Vec<u32>,
     by_name: HashIndex,
     by_version: SortedIndex<VersionKey>,
@@ -40,20 +40,20 @@ pub struct NameTable {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct VersionKey {
     owner: Owner,
-    version: [u32; 2],
+    version: (u32, u32),
     slot: u32,
 }
 
 /// Stamp and slot in 12 bytes; they sort in this order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct StampKey {
-    stamp: [u32; 2],
+    stamp: (u32, u32),
     slot: u32,
 }
 
 /// A number in two halves that sort as it does and need no alignment to eight bytes.
-const fn halves(n: u64) -> [u32; 2] {
-    [(n >> 32) as u32, n as u32]
+const fn halves(n: u64) -> (u32, u32) {
+    ((n >> 32) as u32, n as u32)
 }
 
 impl VersionKey {
@@ -68,8 +68,8 @@ impl StampKey {
     }
 
     fn parts(self) -> (WallTime, u32) {
-        let [high, low] = self.stamp.map(u64::from);
-        (WallTime(high << 32 | low), self.slot)
+        let (high, low) = self.stamp;
+        (WallTime(u64::from(high) << 32 | u64::from(low)), self.slot)
     }
 }
 
@@ -85,6 +85,12 @@ impl NameTable {
         NameTable { by_name: HashIndex::keyed(key), ..NameTable::default() }
     }
 
+    /// The same table, which must be empty, with its records among those of others.
+    pub fn sharing(self, pool: &RecordPool) -> NameTable {
+        assert!(self.is_empty() && self.free.is_empty(), "only a new table can begin to share");
+        NameTable { slots: RecordSlots::Shared(Vec::new(), pool.clone()), ..self }
+    }
+
     /// How many records.
     pub fn len(&self) -> usize {
         self.by_name.len()
@@ -96,13 +102,13 @@ impl NameTable {
     }
 
     /// The record of this name.
-    pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<&NameRecord> {
-        let hash = self.by_name.hash(name, scope);
-        self.by_name.find(hash, |slot| self.is_named(slot, name, scope)).map(|s| self.record(s))
+    pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<Cow<'_, NameRecord>> {
+        let hash = self.hash(name, scope);
+        self.by_name.find(hash, |slot| self.is_named(slot, name, scope)).map(|s| self.slots.get(s))
     }
 
     /// The records of this name that have a scope.
-    pub fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = &NameRecord> {
+    pub fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = Cow<'_, NameRecord>> {
         let keys =
             self.scoped.range((name, ScopeId::none())..).take_while(move |key| key.0 == name);
         keys.filter_map(|(name, scope)| self.get(name, scope))
@@ -112,30 +118,28 @@ impl NameTable {
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
         let maximum = self.maxima.entry(record.owner).or_default();
         *maximum = record.version.max(*maximum);
-        let hash = self.by_name.hash(&record.name, &record.scope);
+        let hash = self.hash(&record.name, &record.scope);
         let found = self.by_name.find(hash, |s| self.is_named(s, &record.name, &record.scope));
         let slot = found.unwrap_or_else(|| {
-            let slot = self.free.pop().unwrap_or_else(|| self.new_slot());
+            let slot = self.free.pop().unwrap_or(self.by_name.len() as u32);
             self.by_name.insert(hash, slot);
             if !record.scope.is_none() {
                 self.scoped.insert((record.name, record.scope.clone()));
             }
             slot
         });
-        let place = &mut self.slots[slot as usize / SLOTS][slot as usize % SLOTS];
         let (version, stamp) = keys(slot, &record);
-        let old = place.replace(record);
+        let old = self.slots.replace(slot, Some(record));
         self.reindex(old.as_ref().map(|old| keys(slot, old)), Some((version, stamp)));
         old
     }
 
     /// Takes the record of this name out. Its owner's maximum stays.
     pub fn remove(&mut self, name: &NetbiosName, scope: &ScopeId) -> Option<NameRecord> {
-        let hash = self.by_name.hash(name, scope);
+        let hash = self.hash(name, scope);
         let slots = &self.slots;
         let slot = self.by_name.remove(hash, |slot| is_named(slots, slot, name, scope))?;
-        let old = self.slots[slot as usize / SLOTS][slot as usize % SLOTS].take();
-        let old = old.expect("an indexed slot is filled");
+        let old = self.slots.replace(slot, None).expect("an indexed slot is filled");
         self.reindex(Some(keys(slot, &old)), None);
         self.free.push(slot);
         self.scoped.remove(&(*name, scope.clone()));
@@ -143,14 +147,24 @@ impl NameTable {
     }
 
     /// All records in the order of their names. They are sorted for it: not for every request.
-    pub fn iter(&self) -> impl Iterator<Item = &NameRecord> + '_ {
+    pub fn iter(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         let mut all: Vec<u32> = self.by_name.slots().collect();
         let key = |slot: u32| {
-            let record = self.record(slot);
+            let record = self.slots.unstamped(slot);
             (&record.name, &record.scope)
         };
         all.sort_unstable_by(|&a, &b| key(a).cmp(&key(b)));
-        all.into_iter().map(|slot| self.record(slot))
+        all.into_iter().map(|slot| self.slots.get(slot))
+    }
+
+    /// All records in an order that means nothing.
+    pub fn unsorted(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
+        self.by_name.slots().map(|slot| self.slots.get(slot))
+    }
+
+    /// A hint that this name will be looked for soon.
+    pub fn expect(&self, name: &NetbiosName, scope: &ScopeId) {
+        self.by_name.prefetch(self.hash(name, scope));
     }
 
     /// The records of this owner with versions in the range, ascending, all states included.
@@ -158,10 +172,13 @@ impl NameTable {
         &self,
         owner: Owner,
         versions: RangeInclusive<VersionId>,
-    ) -> impl DoubleEndedIterator<Item = &NameRecord> + '_ {
+    ) -> impl DoubleEndedIterator<Item = Cow<'_, NameRecord>> + '_ {
         let low = VersionKey::new(owner, *versions.start(), 0);
         let high = VersionKey::new(owner, *versions.end(), u32::MAX);
-        self.by_version.range(low, high).map(|key| self.record(key.slot))
+        self.by_version.pieces(low, high).flat_map(|keys| {
+            keys.iter().for_each(|key| self.slots.prefetch(key.slot));
+            keys.iter().map(|key| self.slots.get(key.slot))
+        })
     }
 
     /// The records whose stamp has come at `wall`, oldest stamp first, beginning after `cursor` (the
@@ -170,10 +187,10 @@ impl NameTable {
         &self,
         cursor: Option<(WallTime, u32)>,
         wall: WallTime,
-    ) -> impl Iterator<Item = ((WallTime, u32), &NameRecord)> + '_ {
+    ) -> impl Iterator<Item = ((WallTime, u32), Cow<'_, NameRecord>)> + '_ {
         let (stamp, slot) = cursor.map_or((WallTime(0), 0), |(stamp, slot)| (stamp, slot + 1));
         let range = self.by_stamp.range(StampKey::new(stamp, slot), StampKey::new(wall, u32::MAX));
-        range.map(|key| (key.parts(), self.record(key.slot)))
+        range.map(|key| (key.parts(), self.slots.get(key.slot)))
     }
 
     /// The highest version seen of this owner, zero for an unknown owner.
@@ -212,26 +229,12 @@ impl NameTable {
         !used && self.maxima.remove(&owner).is_some()
     }
 
-    fn record(&self, slot: u32) -> &NameRecord {
-        record_at(&self.slots, slot)
+    fn hash(&self, name: &NetbiosName, scope: &ScopeId) -> NameHash {
+        self.by_name.hash(name.as_bytes(), scope.as_bytes())
     }
 
     fn is_named(&self, slot: u32, name: &NetbiosName, scope: &ScopeId) -> bool {
         is_named(&self.slots, slot, name, scope)
-    }
-
-    /// A further empty slot.
-    fn new_slot(&mut self) -> u32 {
-        let full = self.slots.last().is_none_or(|last| last.len() == SLOTS);
-        if full {
-            // The first ones grow as needed: most servers of a simulation know few names.
-            let room = if self.slots.is_empty() { 0 } else { SLOTS };
-            self.slots.push(Vec::with_capacity(room));
-        }
-        let before = (self.slots.len() - 1) * SLOTS;
-        let last = self.slots.last_mut().expect("one was pushed if there was none");
-        last.push(None);
-        (before + last.len() - 1) as u32
     }
 
     /// Moves a slot's index entries from the old record's place to the new one's.
@@ -261,18 +264,8 @@ impl NameTable {
     }
 }
 
-fn record_at(slots: &[Vec<Option<NameRecord>>], slot: u32) -> &NameRecord {
-    let record = slots[slot as usize / SLOTS][slot as usize % SLOTS].as_ref();
-    record.expect("an indexed slot is filled")
-}
-
-fn is_named(
-    slots: &[Vec<Option<NameRecord>>],
-    slot: u32,
-    name: &NetbiosName,
-    scope: &ScopeId,
-) -> bool {
-    let record = record_at(slots, slot);
+fn is_named(slots: &RecordSlots, slot: u32, name: &NetbiosName, scope: &ScopeId) -> bool {
+    let record = slots.unstamped(slot);
     record.name == *name && record.scope == *scope
 }
 

@@ -118,7 +118,7 @@ impl WinsServer {
                 if let Some(primary) = primary.filter(|_| self.core.profile.prepend_1b) {
                     answer.add(primary);
                 }
-                let list = self.ordered_members(stored, primary, now);
+                let list = self.ordered_members(&stored, primary, now);
                 let turn = if is_1c && self.core.profile.randomize_1c {
                     self.chance.below(list.len() as u64) as usize
                 } else {

@@ -52,6 +52,11 @@ impl NameRecord {
         buf.extend_from_slice(&scope[..length]);
     }
 
+    /// The name and the scope that these bytes begin with.
+    pub fn decode_key(bytes: &[u8]) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
+        read_key(&mut ByteReader::new(bytes))
+    }
+
     /// How many of the bytes are the key.
     pub fn key_len(bytes: &[u8]) -> Option<usize> {
         let length = 17 + usize::from(*bytes.get(16)?);
@@ -78,13 +83,11 @@ impl NameRecord {
     /// The record in these bytes.
     pub fn decode(bytes: &[u8]) -> Result<NameRecord, RecordBytesError> {
         let mut reader = ByteReader::<RecordBytesError>::new(bytes);
-        let name = NetbiosName::from_bytes(reader.array()?);
-        let scope_length = usize::from(reader.u8()?);
-        let scope = reader.take(scope_length)?;
+        let (name, scope) = read_key(&mut reader)?;
         let flags = reader.u8()?;
         let mut record = NameRecord {
             name,
-            scope: ScopeId::replicated(scope).map_err(|_| RecordBytesError::BadScope)?,
+            scope,
             kind: NameKind::from_code(flags),
             state: RecordState::from_code(flags >> 2).ok_or(RecordBytesError::BadState)?,
             origin: if flags & 0x10 != 0 { Origin::Static } else { Origin::Dynamic },
@@ -110,4 +113,13 @@ impl NameRecord {
             left => Err(RecordBytesError::TooLong(left)),
         }
     }
+}
+
+fn read_key(
+    reader: &mut ByteReader<'_, RecordBytesError>,
+) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
+    let name = NetbiosName::from_bytes(reader.array()?);
+    let scope_length = usize::from(reader.u8()?);
+    let scope = ScopeId::replicated(reader.take(scope_length)?);
+    Ok((name, scope.map_err(|_| RecordBytesError::BadScope)?))
 }

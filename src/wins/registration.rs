@@ -14,6 +14,7 @@ use super::reply::NameRequest;
 use crate::base::{Now, Outbox, WallTime};
 use crate::wire::name_service::Rcode;
 use crate::wire::{ScopeId, Suffix};
+use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
 /// What a normal group stores and answers: members are not recorded (Q130232).
@@ -165,7 +166,7 @@ impl Core {
         }
         let stored = self.names.get(&request.name, &request.scope);
         let kind = request.kind(&self.profile);
-        let decision = decide(self, stored, kind, request.address, now.wall);
+        let decision = decide(self, stored.as_deref(), kind, request.address, now.wall);
         if matches!(decision, RegistrationDecision::Refuse | RegistrationDecision::Challenge) {
             self.counters.conflicts.add(group);
         }
@@ -193,7 +194,7 @@ impl Core {
                 version => version,
             },
         };
-        let stored = self.names.get(&request.name, &request.scope).cloned();
+        let stored = self.names.get(&request.name, &request.scope).map(Cow::into_owned);
         let changed_address = stored
             .as_ref()
             .is_some_and(|stored| stored.owner == self.own && !stored.has_address(request.address));
@@ -336,7 +337,8 @@ impl Core {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let Some(mut record) = self.names.get(&request.name, &request.scope).cloned() else {
+        let Some(mut record) = self.names.get(&request.name, &request.scope).map(Cow::into_owned)
+        else {
             return self.answer(request, Rcode::Active, out);
         };
         let Some(version) = self.assign_version(request.name, out) else {

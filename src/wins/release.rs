@@ -12,6 +12,7 @@ use super::reply::NameRequest;
 use crate::base::{Now, Outbox};
 use crate::wire::Suffix;
 use crate::wire::name_service::Rcode;
+use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
 /// What a release comes to.
@@ -54,7 +55,7 @@ impl Core {
     /// A release request.
     pub(super) fn release(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
         let own = self.own;
-        let stored = self.names.get(&request.name, &request.scope).cloned();
+        let stored = self.names.get(&request.name, &request.scope).map(Cow::into_owned);
         let mut stored = match stored {
             Some(stored) if request.name.suffix() != Suffix::LOCAL_MASTER => stored,
             _ => return self.answer(&request, Rcode::Ok, out),

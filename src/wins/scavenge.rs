@@ -278,12 +278,12 @@ impl Pass {
     /// Does what one record's stamp calls for. Returns false when a version was needed and none is left.
     fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
         let Some(stored) = ctx.core.names.get(name, scope) else { return true };
-        let step = self.step_for(ctx.core, stored, ctx.now);
+        let step = self.step_for(ctx.core, &stored, ctx.now);
         let own = stored.owner == ctx.core.own;
         match step {
             Expiry::Leave => {}
             Expiry::Verify => {
-                let (owner, mut record) = (stored.owner, stored.clone());
+                let (owner, mut record) = (stored.owner, stored.into_owned());
                 if ctx.core.profile.scavenge_raises_replicas {
                     // The fault Q187555: our number under the owner's name.
                     let Some(version) = ctx.core.assign_version(*name, ctx.out) else {
@@ -300,14 +300,14 @@ impl Pass {
                 ctx.core.delete(name, scope, ctx.out);
             }
             Expiry::Release => {
-                let mut record = stored.clone();
+                let mut record = stored.into_owned();
                 record.state = RecordState::Released;
                 record.stamp = ctx.now.wall + ctx.core.profile.extinction_interval;
                 self.released += 1;
                 ctx.core.put(record, ctx.out);
             }
             Expiry::Entomb => {
-                let mut record = stored.clone();
+                let mut record = stored.into_owned();
                 let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
                 record.state = RecordState::Tombstone;
                 record.version = version;

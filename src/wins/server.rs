@@ -9,7 +9,7 @@ use super::io::{
 };
 use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
-use super::names::NameTable;
+use super::names::{NameTable, RecordPool};
 use super::partners::{Partner, list_prevents_start};
 use super::planted::WinsMistake;
 use super::profile::WinsProfile;
@@ -80,6 +80,21 @@ impl WinsServer {
             chance,
             running: false,
         }
+    }
+
+    /// Its records are kept once with those of other servers. Before [`WinsServer::load`].
+    pub fn share_records(&mut self, pool: &RecordPool) {
+        self.core.names = std::mem::take(&mut self.core.names).sharing(pool);
+    }
+
+    /// From now on it says how each change of a record is taken back: [`WinsOutput::Undo`].
+    pub fn tell_undo(&mut self) {
+        self.core.tells_undo = true;
+    }
+
+    /// What a server leaves that has ended.
+    pub fn into_names(self) -> NameTable {
+        self.core.names
     }
 
     /// Fills the name table with what the store held. Once, before [`WinsInput::Start`].

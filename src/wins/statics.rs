@@ -15,6 +15,7 @@ use crate::base::{Now, Outbox, WallTime};
 use crate::wire::lmhosts::LmhostsSkip;
 use crate::wire::name_service::NodeType;
 use crate::wire::{NetbiosName, ScopeId, Suffix};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -85,7 +86,7 @@ impl WinsServer {
             && listed
             && stored.effective_state(own, now.wall) == RecordState::Active
         {
-            let mut stored = stored.clone();
+            let mut stored = stored.into_owned();
             drop_lapsed(&mut stored, own, now.wall);
             members = stored.members;
             // One static member makes the whole 1C or multihomed list static (Q146052); the dynamic
@@ -121,10 +122,9 @@ impl WinsServer {
 
     /// The static records entered here: what the list of static mappings shows (Q139541). Those of other
     /// owners are only in the database.
-    pub fn static_records(&self) -> impl Iterator<Item = &NameRecord> + '_ {
+    pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         let own = self.core.own;
-        let ours = move |record: &&NameRecord| record.owner == own && record.is_static();
-        self.core.names.iter().filter(ours)
+        self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
     }
 
     /// Takes one address out of a static list. The record stays static for the others (Q146052); without any
@@ -139,7 +139,7 @@ impl WinsServer {
         let stored = self.core.names.get(name, scope);
         let found = stored.filter(|record| record.is_static() && record.has_address(address));
         let name = *name;
-        let Some(mut record) = found.cloned() else {
+        let Some(mut record) = found.map(Cow::into_owned) else {
             return Err(StaticError::NoSuchMember { name, address });
         };
         if record.kind == NameKind::Multihomed && self.core.profile.static_members_stay {
@@ -165,7 +165,9 @@ impl WinsServer {
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let Some(mut record) = self.core.names.get(name, scope).cloned() else { return };
+        let Some(mut record) = self.core.names.get(name, scope).map(Cow::into_owned) else {
+            return;
+        };
         let Some(version) = self.core.assign_version(*name, out) else { return };
         record.state = RecordState::Tombstone;
         record.origin = Origin::Dynamic;

@@ -6,7 +6,7 @@
 
 use super::record::VersionId;
 
-/// Versions reserved ahead. More than half of it must outlast the registrations that arrive during one
+/// Versions reserved ahead, at least. More than half of it must outlast the registrations that arrive during one
 /// commit, even with a full queue of 25,000 (Q154410) behind them; the price is a hole of at most this size
 /// after a restart, out of 2^64. The next block is asked for when half is used.
 pub const VERSION_RESERVE: u64 = 65_536;
@@ -45,10 +45,12 @@ impl VersionCounter {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
 
-    /// The reserve to ask for now, if it is time.
-    pub(crate) fn wanted(&self) -> Option<VersionId> {
-        let due = self.asked.is_none() && self.available() <= VERSION_RESERVE / 2;
-        due.then_some(VersionId(self.last.0.saturating_add(VERSION_RESERVE)))
+    /// The reserve to ask for now, if it is time. Behind a large pull a commit writes all pages of the
+    /// database, so the block grows with its `records`: clients do not wait while a slow disk catches up.
+    pub(crate) fn wanted(&self, records: usize) -> Option<VersionId> {
+        let block = VERSION_RESERVE.max(2 * records as u64);
+        let due = self.asked.is_none() && self.available() <= block / 2;
+        due.then_some(VersionId(self.last.0.saturating_add(block)))
     }
 
     /// The reserve was handed to the store under this ticket.
@@ -84,7 +86,7 @@ mod tests {
     #[test]
     fn nothing_is_handed_out_before_the_reserve_is_durable() {
         let mut counter = VersionCounter::after(VersionId(7));
-        let reserve = counter.wanted().unwrap();
+        let reserve = counter.wanted(0).unwrap();
         assert_eq!(reserve, VersionId(7 + VERSION_RESERVE));
         counter.asked(reserve, 3);
         assert_eq!(counter.assign(), None);
@@ -97,13 +99,24 @@ mod tests {
     #[test]
     fn the_next_block_is_asked_for_at_half_and_the_counter_stops_at_the_end() {
         let mut counter = VersionCounter::after(VersionId(0));
-        counter.asked(counter.wanted().unwrap(), 1);
+        counter.asked(counter.wanted(0).unwrap(), 1);
         counter.durable(1);
         for n in 1..=VERSION_RESERVE {
-            assert_eq!(counter.wanted().is_some(), n > VERSION_RESERVE / 2, "at {n}");
+            assert_eq!(counter.wanted(0).is_some(), n > VERSION_RESERVE / 2, "at {n}");
             assert_eq!(counter.assign(), Some(VersionId(n)));
         }
         assert_eq!(counter.assign(), None);
+    }
+
+    #[test]
+    fn a_large_database_has_a_version_ahead_for_each_record() {
+        let mut counter = VersionCounter::after(VersionId(0));
+        counter.asked(counter.wanted(0).unwrap(), 1);
+        counter.durable(1);
+        assert_eq!(
+            (counter.wanted(65_535), counter.wanted(65_536)),
+            (None, Some(VersionId(131_072)))
+        );
     }
 
     #[test]
@@ -113,6 +126,6 @@ mod tests {
         counter.durable(1);
         assert!(counter.raise(VersionId(500)) && !counter.raise(VersionId(4)));
         assert_eq!(counter.assign(), None);
-        assert_eq!(counter.wanted(), Some(VersionId(500 + VERSION_RESERVE)));
+        assert_eq!(counter.wanted(0), Some(VersionId(500 + VERSION_RESERVE)));
     }
 }

@@ -17,6 +17,10 @@ pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 /// Shrunk failures, of which some must fail: `tests/suite/regressions.rs` runs them.
 pub const REGRESSIONS: &str = "scenarios/regressions";
 
+/// Too large even to be read by a build without optimisation: `tests/suite/scale.rs` runs it small, `.ci/run`
+/// whole.
+pub const MILLION: &str = "scenarios/storms/million.toml";
+
 /// Every other shipped scenario, in order.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
     fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
@@ -31,7 +35,7 @@ pub fn shipped_scenarios() -> Vec<PathBuf> {
     }
     let mut found = Vec::new();
     walk(Path::new("scenarios"), &mut found);
-    found.retain(|path| !path.starts_with(REGRESSIONS));
+    found.retain(|path| !path.starts_with(REGRESSIONS) && path != Path::new(MILLION));
     found.sort();
     found
 }

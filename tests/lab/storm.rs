@@ -264,6 +264,7 @@ fn install() -> WinsInstall {
         first_start: Vec::new(),
         starts_after: SimDuration::ZERO,
         clustered: false,
+        has_file: true,
     }
 }
 

@@ -8,6 +8,7 @@ mod lab;
 #[path = "../lab/made_up.rs"]
 mod made_up;
 mod records;
+mod replicas;
 #[path = "../lab/storm.rs"]
 #[allow(dead_code, reason = "the bench uses the rest")]
 mod storm;

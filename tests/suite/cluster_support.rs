@@ -160,6 +160,7 @@ pub fn wins() -> WinsInstall {
         first_start: Vec::new(),
         starts_after: SimDuration::ZERO,
         clustered: true,
+        has_file: false,
     }
 }
 

@@ -215,6 +215,7 @@ impl World {
                 }
                 WinsOutput::Send { .. }
                 | WinsOutput::Multicast { .. }
+                | WinsOutput::Undo(_)
                 | WinsOutput::Backup(_)
                 | WinsOutput::Failed
                 | WinsOutput::Observe(_) => {}
@@ -261,7 +262,7 @@ impl World {
                 .or_insert_with(|| History { states: vec![None], promised: 0 });
         }
         for (name, history) in &mut self.histories {
-            let state = table.get(name, &ScopeId::none()).map(|record| record.to_owned());
+            let state = table.get(name, &ScopeId::none()).map(|record| record.into_owned());
             if history.states.last() != Some(&state) {
                 history.states.push(state);
             }

@@ -120,7 +120,7 @@ impl Lan {
         for item in &out.items {
             match *item {
                 WinsOutput::Store(_) => stored += 1,
-                WinsOutput::Backup(_) | WinsOutput::Failed => {}
+                WinsOutput::Undo(_) | WinsOutput::Backup(_) | WinsOutput::Failed => {}
                 WinsOutput::Observe(what) => self.observed.borrow_mut().push((server, what)),
                 WinsOutput::Send { to, bytes, .. } => self.client(server, to, out.bytes(bytes)),
                 WinsOutput::Connect { stream, to } => {
@@ -275,8 +275,8 @@ impl Lan {
         }
     }
 
-    fn record(&self, server: usize, name: NetbiosName) -> Option<&NameRecord> {
-        self.servers[server].core().names.get(&name, &ScopeId::none())
+    fn record(&self, server: usize, name: NetbiosName) -> Option<NameRecord> {
+        self.servers[server].core().names.get(&name, &ScopeId::none()).map(|it| it.into_owned())
     }
 
     /// Addresses of an active record, sorted.

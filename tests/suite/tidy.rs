@@ -100,6 +100,7 @@ const BANNED: [Ban; 12] = [
         why: "a run has one thread",
         allowed: &[
             ("explore/pool.rs", "the runs of a sweep, each on one thread"),
+            ("explore/watchers.rs", "who only measures; nothing flows back into the run"),
             ("serve/commit.rs", "the database is written beside the loop"),
             ("serve/hook.rs", "programs run beside the loop"),
             ("serve/takeover.rs", "sleeps until the address comes"),

@@ -414,7 +414,7 @@ impl Driver {
     fn check_table(&self) {
         let names = &self.server.core().names;
         let own = self.server.core().own;
-        let mut by_version: Vec<&NameRecord> =
+        let mut by_version: Vec<_> =
             names.of_owner(own, VersionId::FIRST..=VersionId(u64::MAX)).collect();
         assert_eq!(by_version.len(), names.len());
         assert!(by_version.windows(2).all(|pair| pair[0].version < pair[1].version));

@@ -41,10 +41,10 @@ impl BrowserPost {
 }
 
 /// What happened at the browser of the adapter with this place.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct BrowserNews(pub u8, pub AtBrowser);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum AtBrowser {
     /// It has another post, or is gone.
     Post(Option<BrowserPost>),
@@ -73,7 +73,7 @@ impl News for BrowserNews {
 }
 
 /// Somebody at a host wants to see a list.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum BrowseNews {
     /// By the request of this number.
     Asks(u32),
@@ -84,13 +84,13 @@ pub(super) enum BrowseNews {
 impl News for BrowseNews {}
 
 /// A host has sent so many bytes to fetch a list or to hand one out.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct SessionBytes(pub usize);
 
 impl News for SessionBytes {}
 
 /// A rule of browsers was broken.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct BrowserRuleBroken;
 
 impl News for BrowserRuleBroken {}

@@ -82,11 +82,11 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
 }
 
 /// The lease file of a server cannot be read.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct DoesNotStart;
 
 /// A server has read its lease file, and runs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct LeasesRead;
 
 impl News for LeasesRead {}

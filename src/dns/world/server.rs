@@ -8,7 +8,7 @@ use crate::sim::{Death, Desk, Heard, News, Service};
 use std::net::SocketAddrV4;
 
 /// What a server tells those who watch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct DnsNews(pub DnsName, pub DnsServerEvent);
 
 impl News for DnsNews {}

@@ -132,8 +132,16 @@ impl Effects for Acting<'_, '_> {
     }
 
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
-        if let Some(store) = self.wins.as_mut().and_then(|wins| wins.store.as_mut()) {
-            store.apply(op, out);
+        if let Some(wins) = &mut self.wins {
+            wins.store.apply(op, out);
+            wins.prints.follow(op, out);
+        }
+    }
+
+    fn undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+        if let Some(wins) = &mut self.wins {
+            wins.store.note_undo(op, out);
+            wins.prints.follow(op, out);
         }
     }
 

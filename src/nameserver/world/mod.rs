@@ -8,11 +8,15 @@ mod acting;
 mod asked;
 mod ports;
 pub(crate) mod scenario;
+mod store;
 mod switching;
+mod table_store;
 mod wins;
 
 pub use asked::{install_clustered_wins, install_names};
 pub use ports::open_ports;
+pub use store::SimulatedStore;
+pub use table_store::TableStore;
 pub use wins::{DATABASE_FILE, ServiceStop};
 
 use super::netbt_keys::NetBtKeys;

@@ -4,6 +4,7 @@
 //! NT 3.51 SP4 it heard on the first alone (Q121003), and SP4 answered from the first whatever was asked,
 //! which clients do not take for an answer (Q152705). A clustered server has one address, which moves.
 
+use super::store::SimulatedStore;
 use super::{At, Names, ports};
 use crate::base::SimTime;
 use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
@@ -11,10 +12,10 @@ use crate::net::TcpStreamId;
 use crate::registry::services::wins::{SERVICE as WINS, WinsSettings};
 use crate::sim::disk::Drive;
 use crate::sim::{Adapter, Death, Desk, HostNotice, LogEntry, ServicePlace, What};
-use crate::wins::world::{RecordLook, WinsNews};
+use crate::wins::world::{PrintFollower, WinsNews};
 use crate::wins::{
-    About, CommitMode, Observation, StreamId, WinsConfig, WinsEvent, WinsInput, WinsProfile,
-    WinsServer, WinsStore,
+    About, CommitMode, Observation, RecordPool, StreamId, WinsConfig, WinsEvent, WinsInput,
+    WinsProfile, WinsServer,
 };
 use crate::wire::NetbiosName;
 use crate::wire::replication::PORT as REPLICATION_PORT;
@@ -39,7 +40,7 @@ pub(super) struct WinsPart {
     pub(super) install: WinsInstall,
     /// Its chance begins so.
     path: String,
-    pub(super) store: Option<WinsStore>,
+    pub(super) store: SimulatedStore,
     pub(super) stopped: Option<ServiceStop>,
     /// Where it runs, if it is a cluster's and this is its owner.
     pub(super) place: Option<ServicePlace>,
@@ -52,8 +53,11 @@ pub(super) struct WinsPart {
     pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
     /// Clients that last asked another adapter than the first, with its address.
     asked_beside: BTreeMap<SocketAddrV4, Ipv4Addr>,
-    /// Names whose records may have changed.
-    touched: Vec<NetbiosName>,
+    pub(super) prints: PrintFollower,
+    /// Names whose records may have changed, and whether the change was that one came.
+    touched: Vec<(NetbiosName, bool)>,
+    /// Whether the last thing observed was a record's change of state.
+    has_turned: bool,
     /// Of the server that runs, or ran last.
     profile: WinsProfile,
 }
@@ -62,7 +66,7 @@ impl WinsPart {
     pub(super) fn new(install: WinsInstall, host_path: &str) -> Box<WinsPart> {
         Box::new(WinsPart {
             path: format!("{host_path}/wins"),
-            store: None,
+            store: SimulatedStore::new(install.clustered || install.has_file),
             stopped: None,
             place: None,
             written_at: SimTime::MAX,
@@ -70,7 +74,9 @@ impl WinsPart {
             start_at: SimTime::MAX,
             outgoing: BTreeMap::new(),
             asked_beside: BTreeMap::new(),
+            prints: PrintFollower::default(),
             touched: Vec::new(),
+            has_turned: false,
             profile: install.config.profile.clone(),
             install,
         })
@@ -127,11 +133,21 @@ impl WinsPart {
     }
 
     pub(super) fn observed(&mut self, observation: &Observation, desk: &mut Desk<'_>) {
+        let turns = matches!(observation, Observation::State { .. });
+        let has_turned = std::mem::replace(&mut self.has_turned, turns);
+        let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
         match *observation {
+            // Both are said of one change.
+            Observation::ReplicaApplied { name, .. } if has_turned && is_last(name) => {}
             Observation::State { name, .. }
             | Observation::MembersChanged { name }
             | Observation::VersionAssigned { name, .. }
-            | Observation::ReplicaApplied { name, .. } => self.touched.push(name),
+            | Observation::ReplicaApplied { name, .. } => {
+                if self.touched.last() != Some(&(name, false)) {
+                    let is_new = matches!(observation, Observation::State { before: None, .. });
+                    self.touched.push((name, is_new));
+                }
+            }
             Observation::Logged(event, about) => self.log(event, about, desk),
             _ => {}
         }
@@ -173,24 +189,14 @@ impl WinsPart {
 
 /// Database.
 impl Names {
-    /// The server has acted: tells how the touched records look now, and commits what it stored.
+    /// The server has acted: tells which records it has touched, and commits what it stored.
     pub(super) fn after_wins(&mut self, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
-        if part.touched.is_empty() {
-            return self.commit_soon(desk);
+        if let Some(difference) = part.prints.take_difference() {
+            desk.tell_news(WinsNews::Changed(difference));
         }
-        let mut touched = std::mem::take(&mut part.touched);
-        touched.sort_unstable();
-        touched.dedup();
-        if let Some(wins) = self.wins() {
-            for &name in &touched {
-                let looks = RecordLook::of_name(&wins.core().names, name);
-                desk.tell_news(WinsNews::Record(name, looks));
-            }
-        }
-        touched.clear();
-        if let Some(part) = &mut self.wins {
-            part.touched = touched;
+        for (name, is_new) in part.touched.drain(..) {
+            desk.tell_news(WinsNews::Record { name, is_new });
         }
         self.commit_soon(desk);
     }
@@ -214,8 +220,7 @@ impl Names {
 
     fn commit(&mut self, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
-        let Some(store) = &mut part.store else { return };
-        if let Err(error) = store.commit() {
+        if let Err(error) = part.store.commit() {
             return self.wins_failed(&error.to_string(), desk);
         }
         part.written_at = part.submit(desk).unwrap_or(desk.time());
@@ -227,6 +232,7 @@ impl Names {
         let Some(part) = &mut self.wins else { return };
         if part.written_at <= now {
             part.written_at = SimTime::MAX;
+            part.store.durable();
             if let Some(drive) = part.drive(desk) {
                 // What a fault could no longer touch is forgotten.
                 drive.settle(desk.time());
@@ -284,10 +290,8 @@ impl Names {
         };
         part.stopped = None;
         let Some(file) = part.drive(desk).map(Drive::open) else { return };
-        let opened =
-            WinsStore::open(file).and_then(|store| store.load().map(|loaded| (store, loaded)));
-        let (store, loaded) = match opened {
-            Ok(opened) => opened,
+        let loaded = match part.store.open(file) {
+            Ok(loaded) => loaded,
             Err(error) => {
                 part.stopped = Some(ServiceStop::Database(error.to_string()));
                 return;
@@ -299,9 +303,14 @@ impl Names {
         let is_new = loaded.records.is_empty();
         let config = part.config(address, desk);
         part.profile = config.profile.clone();
-        part.store = Some(store);
         let chance = desk.streams().stream(&format!("{}/{}", part.path, desk.boots()));
+        let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, chance);
+        // A record that only one server has is smaller without a pointer to it.
+        if has_partners {
+            wins.share_records(desk.shared::<RecordPool>());
+        }
+        wins.tell_undo();
         wins.load(loaded);
         let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
         self.beside_wins_mut().install(wins);
@@ -319,9 +328,7 @@ impl Names {
         }
         self.tell_wins(WinsInput::Stop, desk);
         let Some(part) = &mut self.wins else { return };
-        if let Some(store) = &mut part.store
-            && let Err(error) = store.commit()
-        {
+        if let Err(error) = part.store.commit() {
             return self.wins_failed(&error.to_string(), desk);
         }
         self.wins_gone(desk);
@@ -343,15 +350,15 @@ impl Names {
 
     /// Forgets everything the service held in memory.
     pub(super) fn wins_gone(&mut self, desk: &mut Desk<'_>) {
-        let ran = self.wins().is_some();
+        let server = self.beside_wins_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
-        part.store = None;
+        (part.prints, part.touched) = Default::default();
         part.outgoing.clear();
         part.asked_beside.clear();
         (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
         part.start_at = SimTime::MAX;
-        self.beside_wins_mut().remove_server();
-        if ran {
+        if let Some(server) = server {
+            part.store.close(server.into_names());
             desk.end_work();
             ports::listen_for_servers(desk, desk.adapter().1, false);
             desk.tell_news(WinsNews::Down);

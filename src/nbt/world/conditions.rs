@@ -126,7 +126,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("no two live hosts hold {what}");
             Some(Condition::level(says, Vec::new(), concerns, now, move |view| {
                 let held = &view.seen::<NbtWitness>()?.held;
-                let mut names = held.names().filter(|own| name.is_none_or(|name| name == **own));
+                let mut names =
+                    held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
                 let name = names.find(|name| held.is_contested(name, view.world))?;
                 Some(format!("{name} is held by {}", hosts_by_name(view.plan, held.of(name))))
             }))

@@ -1,6 +1,7 @@
 //! Who holds which unique name, as watched: names with more than one live holder are found without a look at
 //! every host.
 
+use crate::base::NameNumbers;
 use crate::net::SubnetId;
 use crate::scenario::HostRef;
 use crate::sim::World;
@@ -10,39 +11,52 @@ use std::collections::BTreeMap;
 /// Live hosts that hold a unique name as registered.
 #[derive(Debug, Default)]
 pub struct HoldersOfNames {
-    /// Who has held each name longest. Nearly all have one holder, who needs no list.
-    first: BTreeMap<NetbiosName, HostRef>,
+    numbers: NameNumbers,
+    /// By number: who has held the name longest. Nearly all have one holder, who needs no list.
+    first: Vec<Option<HostRef>>,
     /// All holders of the names that have more than one.
     several: BTreeMap<NetbiosName, Vec<HostRef>>,
-    /// By host.
-    by: Vec<Vec<NetbiosName>>,
+    /// By host: the numbers of its names.
+    by: Vec<Vec<u32>>,
 }
 
 impl HoldersOfNames {
     /// Who holds a name.
     pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
-        let only = || self.first.get(name).map_or(&[][..], std::slice::from_ref);
+        let number = || self.numbers.find(name.as_bytes());
+        let only = || number().map_or(&[][..], |number| self.first[number].as_slice());
         self.several.get(name).map_or_else(only, Vec::as_slice)
+    }
+
+    fn name(&self, number: usize) -> NetbiosName {
+        NetbiosName::from_bytes(self.numbers.names()[number])
     }
 
     /// The names that a host holds.
     pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
-        self.by.get(host.index()).cloned().unwrap_or_default()
+        self.by.get(host.index()).into_iter().flatten().map(|&it| self.name(it as usize)).collect()
     }
 
     /// Every name that somebody holds.
-    pub fn names(&self) -> impl Iterator<Item = &NetbiosName> {
-        self.first.keys()
+    pub fn names(&self) -> impl Iterator<Item = NetbiosName> {
+        (0..self.first.len()).filter(|&it| self.first[it].is_some()).map(|it| self.name(it))
+    }
+
+    /// Those that several hold, in order.
+    pub fn shared_names(&self) -> impl Iterator<Item = &NetbiosName> {
+        self.several.keys()
     }
 
     /// A host holds a name from now on.
     pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
+        let number = self.numbers.number(name.as_bytes());
+        self.first.resize(self.numbers.names().len(), None);
         self.by.resize_with(self.by.len().max(host.index() + 1), Vec::new);
-        if self.by[host.index()].contains(&name) {
+        if self.by[host.index()].contains(&(number as u32)) {
             return;
         }
-        self.by[host.index()].push(name);
-        let first = *self.first.entry(name).or_insert(host);
+        self.by[host.index()].push(number as u32);
+        let first = *self.first[number].get_or_insert(host);
         if first != host {
             self.several.entry(name).or_insert_with(|| vec![first]).push(host);
         }
@@ -50,14 +64,14 @@ impl HoldersOfNames {
 
     /// A host does not hold a name any more.
     pub fn let_go(&mut self, host: HostRef, name: NetbiosName) {
-        let Some(own) = self.by.get_mut(host.index()).filter(|own| own.contains(&name)) else {
-            return;
-        };
-        own.retain(|own| *own != name);
-        self.first.remove(&name);
+        let Some(number) = self.numbers.find(name.as_bytes()) else { return };
+        let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
+        let Some(own) = self.by.get_mut(host.index()).filter(holds) else { return };
+        own.retain(|&own| own as usize != number);
+        self.first[number] = None;
         if let Some(mut others) = self.several.remove(&name) {
             others.retain(|&other| other != host);
-            self.first.insert(name, others[0]);
+            self.first[number] = Some(others[0]);
             if others.len() > 1 {
                 self.several.insert(name, others);
             }

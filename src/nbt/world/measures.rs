@@ -23,7 +23,7 @@ measures! {
 }
 
 /// A host waits for its names no longer: all are registered, or the run has ended before they were.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct WaitIsOver;
 
 impl News for WaitIsOver {}

@@ -14,7 +14,7 @@ use crate::sim::{Happening, What, World};
 use crate::wins::world::now::wins_at;
 use crate::wins::world::{NameKnown, WinsNews};
 use crate::wire::{NetbiosName, Suffix};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -22,6 +22,8 @@ pub(super) struct NbtWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     pub(super) held: HoldersOfNames,
+    /// The names of which it was told last that no server knows them.
+    unknown: BTreeSet<NetbiosName>,
     truth: NameTruth,
     /// Look-ups whose answers are awaited.
     asked: BTreeMap<(HostRef, u32), LookupTarget>,
@@ -32,6 +34,7 @@ pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
         plan: plan.clone(),
         servers: plan.wins_servers().collect(),
         held: HoldersOfNames::default(),
+        unknown: BTreeSet::new(),
         truth: NameTruth::new(plan),
         asked: BTreeMap::new(),
     }))
@@ -55,9 +58,16 @@ impl Witness for NbtWitness {
                     self.look_at(&name, world, out);
                 }
             }
-            (_, Some(WinsNews::Record(name, _))) => self.look_at(name, world, out),
+            // One more record, as most replicas are, takes no knowledge away.
+            (_, Some(WinsNews::Record { name, is_new }))
+                if !is_new || name.suffix() == Suffix::SERVER && self.unknown.contains(name) =>
+            {
+                self.look_at(name, world, out)
+            }
             (_, Some(WinsNews::Up | WinsNews::Down)) => {
-                self.held.names().for_each(|name| self.look_at(name, world, out));
+                Vec::from_iter(self.held.names())
+                    .iter()
+                    .for_each(|name| self.look_at(name, world, out));
             }
             _ => {}
         }
@@ -142,7 +152,7 @@ impl NbtWitness {
     }
 
     /// Tells whether a server that runs knows a live host's server name; see [`crate::measure::losses`].
-    fn look_at(&self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
+    fn look_at(&mut self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {
             // Not by the plan: a lease may have brought its servers.
@@ -157,7 +167,10 @@ impl NbtWitness {
             records.peek().is_none()
                 || records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
         });
-        out.tell(first, What::told(&NameKnown(*name, known)));
+        let is_news = if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
+        if is_news {
+            out.tell(first, What::told(&NameKnown(*name, known)));
+        }
     }
 }
 

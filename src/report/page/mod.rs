@@ -38,6 +38,7 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
         missing(result),
     );
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.in_words()));
+    result.remarks.iter().for_each(|remark| page.paragraph("soft", remark));
     result.why.iter().for_each(|why| cause(&mut page, why));
     page.links_here();
     super::impact::section(&mut page, &result.impacts());

@@ -17,11 +17,13 @@ pub(super) struct SortedIndex<K> {
     firsts: Vec<K>,
     /// In order, each sorted and none empty.
     chunks: Vec<Vec<K>>,
+    /// The chunk of the last insertion: the next one mostly follows it.
+    latest: usize,
 }
 
 impl<K> Default for SortedIndex<K> {
     fn default() -> Self {
-        SortedIndex { firsts: Vec::new(), chunks: Vec::new() }
+        SortedIndex { firsts: Vec::new(), chunks: Vec::new(), latest: 0 }
     }
 }
 
@@ -36,25 +38,25 @@ impl<K: Copy + Ord> SortedIndex<K> {
         if self.chunks.is_empty() {
             return self.add_chunk(0, vec![key]);
         }
-        let index = self.chunk_of(&key);
-        let chunk = &mut self.chunks[index];
-        let Err(at) = chunk.binary_search(&key) else { return };
-        if chunk.len() < CHUNK_KEYS {
-            chunk.insert(at, key);
-            self.firsts[index] = chunk[0];
-            return;
+        let begins = |index: usize| self.firsts.get(index).is_some_and(|first| *first <= key);
+        if !begins(self.latest) || begins(self.latest + 1) {
+            self.latest = self.chunk_of(&key);
         }
+        let index = self.latest;
+        let chunk = &mut self.chunks[index];
+        let found =
+            if chunk.last() < Some(&key) { Err(chunk.len()) } else { chunk.binary_search(&key) };
+        let Err(at) = found else { return };
         if at == CHUNK_KEYS {
             // Keys that come in their order leave full chunks behind.
             return self.add_chunk(index + 1, vec![key]);
         }
-        let mut upper = chunk.split_off(CHUNK_KEYS / 2);
-        match at.checked_sub(CHUNK_KEYS / 2) {
-            Some(at) if at > 0 => upper.insert(at, key),
-            _ => chunk.insert(at, key),
-        }
+        // So do those of a run that ends before other keys, as one owner's versions do before the next one's:
+        // what stands behind it gets out of its way.
+        let upper = (chunk.len() == CHUNK_KEYS).then(|| chunk.split_off(at.max(CHUNK_KEYS / 2)));
+        chunk.insert(at, key);
         self.firsts[index] = chunk[0];
-        self.add_chunk(index + 1, upper);
+        upper.into_iter().for_each(|upper| self.add_chunk(index + 1, upper));
     }
 
     fn add_chunk(&mut self, index: usize, keys: Vec<K>) {
@@ -86,13 +88,18 @@ impl<K: Copy + Ord> SortedIndex<K> {
 
     /// The keys from `low` to `high`, both included, ascending.
     pub(super) fn range(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = K> + '_ {
+        self.pieces(low, high).flatten().copied()
+    }
+
+    /// The same, a chunk's at a time.
+    pub(super) fn pieces(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = &[K]> {
         let first = self.chunk_of(&low);
         let last = if low <= high { self.chunk_of(&high) + 1 } else { first };
         let chunks = self.chunks.get(first..last.min(self.chunks.len())).unwrap_or_default();
-        chunks.iter().flat_map(move |chunk| {
+        chunks.iter().map(move |chunk| {
             let begin = chunk.partition_point(|key| *key < low);
             let end = chunk.partition_point(|key| *key <= high);
-            chunk[begin..end].iter().copied()
+            &chunk[begin..end]
         })
     }
 }
@@ -147,6 +154,13 @@ mod tests {
         (0..100_000u32).for_each(|key| index.insert(key));
         assert_eq!(index.chunks.len(), 100_000usize.div_ceil(CHUNK_KEYS));
         assert_eq!(index.range(5, 4).count(), 0);
+    }
+
+    #[test]
+    fn runs_that_grow_in_turn_leave_full_chunks_too() {
+        let mut index = SortedIndex::default();
+        (0..80_000u32).for_each(|n| index.insert((n % 8, n)));
+        assert!(index.chunks.len() <= 80_000 / CHUNK_KEYS + 3 * 8, "{}", index.chunks.len());
     }
 
     #[test]

@@ -16,6 +16,7 @@ use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};
 use crate::wire::{ScopeId, Suffix};
+use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
 /// What became of a replica.
@@ -143,8 +144,9 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     if impossible {
         return refuse(&incoming, ctx);
     }
-    let decision = decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored, &incoming);
-    let Some(stored) = stored.cloned() else {
+    let decision =
+        decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored.as_deref(), &incoming);
+    let Some(stored) = stored.map(Cow::into_owned) else {
         return match decision {
             ReplicaDecision::Replace => store(None, incoming, ctx),
             _ => refuse(&incoming, ctx),
@@ -239,7 +241,7 @@ pub(super) fn challenged(
     ctx: &mut Ctx<'_>,
 ) -> Applied {
     let incoming = challenge.incoming;
-    let stored = ctx.core.names.get(&incoming.name, &incoming.scope).cloned();
+    let stored = ctx.core.names.get(&incoming.name, &incoming.scope).map(Cow::into_owned);
     let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
         // The record is another one by now: decide anew, or the replica would never come back.
         return apply(incoming, ctx);

@@ -222,7 +222,11 @@ impl Replication {
         }
         let mut stored = 0;
         let mut stopped = false;
-        for wire in records {
+        for (n, wire) in records.iter().enumerate() {
+            // In a large table each name is a miss of the cache; so they overlap.
+            if let Some(soon) = records.get(n + 4) {
+                ctx.core.names.expect(&soon.name, &soon.scope);
+            }
             let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
             let again = record.clone();
             match apply(record, ctx) {

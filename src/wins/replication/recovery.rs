@@ -15,6 +15,7 @@ use crate::wins::partners::ReplicationScope;
 use crate::wins::record::{NameKind, NameRecord, Owner, VersionId};
 use crate::wire::replication::{OwnerRecord, ReplicaRecord};
 use crate::wire::{NetbiosName, ScopeId};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -135,11 +136,11 @@ impl Replication {
                     ctx.core.put(record, ctx.out);
                     stored += 1;
                 }
-                Some(ours) if is_same(ours, &record) => {
+                Some(ours) if is_same(&ours, &record) => {
                     behind.remove(&key);
                 }
                 Some(ours) => {
-                    if let Some(joined) = joined(ours, record, ctx) {
+                    if let Some(joined) = joined(&ours, record, ctx) {
                         ctx.core.put(joined, ctx.out);
                         behind.insert(key);
                         stored += 1;
@@ -160,7 +161,8 @@ impl Replication {
             && let Some((name, scope)) = self.recovery.behind.pop_first()
         {
             let stored = ctx.core.names.get(&name, &scope);
-            let Some(mut record) = stored.filter(|r| r.owner == ctx.core.own).cloned() else {
+            let Some(mut record) = stored.filter(|r| r.owner == ctx.core.own).map(Cow::into_owned)
+            else {
                 continue;
             };
             if let Some(version) = ctx.core.assign_version(name, ctx.out) {

@@ -8,6 +8,7 @@ use super::{AssociationUse, Ctx, JOBS_MAX, Job, JobKind, Replication};
 use crate::wins::io::{About, Observation, StreamId, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
+use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
 /// Records in one response; a puller that gets as many asks again for the rest. Keeps a message below the
@@ -60,7 +61,7 @@ impl Replication {
         let range = VersionId(wanted.version_min)..=VersionId(max);
         // Before the fix of Q190506 a list without members is sent as it stands, and stops who pulls it.
         let deserted_too = ctx.core.profile.bad_replica_stops_pull;
-        let visible = |record: &&NameRecord| {
+        let visible = |record: &Cow<'_, NameRecord>| {
             record.state != RecordState::Released
                 && (deserted_too || !record.is_deserted())
                 && in_scope(scope, record)
@@ -71,7 +72,7 @@ impl Replication {
             ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
         }
         let records = all().filter(|record| statics || !record.is_static());
-        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(record, own));
+        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(&record, own));
         let handle = self.associations[&stream].peer_handle;
         let records: Vec<_> = records.collect();
         if records.is_empty() {

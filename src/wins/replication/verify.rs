@@ -14,6 +14,7 @@ use super::{Ctx, Job, JobKind, Replication};
 use crate::base::{SimDuration, SimTime};
 use crate::wins::io::{About, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 
@@ -175,11 +176,11 @@ pub(super) fn compare(
     let by_name: BTreeMap<_, _> =
         held.iter().map(|record| ((record.name, &record.scope), record)).collect();
     let by_version: BTreeMap<_, _> = held.iter().map(|record| (record.version, record)).collect();
-    let due = |record: &&NameRecord| {
+    let due = |record: &Cow<'_, NameRecord>| {
         record.state == RecordState::Active && (statics || !record.is_static())
     };
     let local: Vec<NameRecord> =
-        ctx.core.names.of_owner(owner, versions).filter(due).cloned().collect();
+        ctx.core.names.of_owner(owner, versions).filter(due).map(Cow::into_owned).collect();
     let count = local.len();
     for record in local {
         match by_name.get(&(record.name, &record.scope)) {

@@ -271,7 +271,10 @@ impl Bench {
     }
 
     pub(super) fn get(&self, text: &str) -> Option<&NameRecord> {
-        self.server.core().names.get(&name(text), &ScopeId::none())
+        match self.server.core().names.get(&name(text), &ScopeId::none())? {
+            std::borrow::Cow::Borrowed(record) => Some(record),
+            std::borrow::Cow::Owned(_) => panic!("the bench's server shares no records"),
+        }
     }
 
     /// Puts a record where it should be, without asking for permission; version 7 if it is another

@@ -2,8 +2,8 @@
 
 use super::RecordChanged;
 use super::measures::WinsMeasures;
+use super::news::{RecordLook, WinsNews};
 use super::now::{record_count, wins_at};
-use super::{RecordLook, WinsNews};
 use crate::measure::figures::so_many;
 use crate::nbt::world::words::{ASKED_NAME, NAME_SCOPE, in_scope};
 use crate::scenario::diagnose::{Basis, Mistake};
@@ -17,6 +17,7 @@ use crate::scenario::{
 use crate::sim::{What, World};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
 use crate::wire::{NetbiosName, ScopeId};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -166,15 +167,16 @@ static OWNER_KNOWN: Spec = spec(
 fn of_records(what: &What) -> bool {
     // The map of owners grows with records, and at the end of a pull that brought none.
     what.news().is_some_and(|news| match news {
-        WinsNews::Record(..) | WinsNews::Up | WinsNews::Down => true,
+        WinsNews::Record { .. } | WinsNews::Up | WinsNews::Down => true,
         WinsNews::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
-        WinsNews::Committed => false,
+        // Each change is told of its record too, and later.
+        WinsNews::Changed(_) | WinsNews::Committed => false,
     })
 }
 
 fn of_name(name: NetbiosName) -> impl Fn(&What) -> bool + Send + Sync + 'static {
     move |what| match what.news() {
-        Some(WinsNews::Record(changed, _)) => *changed == name,
+        Some(WinsNews::Record { name: changed, .. }) => *changed == name,
         news => matches!(news, Some(WinsNews::Up | WinsNews::Down)),
     }
 }
@@ -197,7 +199,8 @@ fn of_record(
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
     let [sought, shown] = [(name, scope.clone()), (name, scope)];
-    let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view.plan, view.world));
+    let holds =
+        move |at, view: &View<'_>| fits(record_at(at, &sought, view.plan, view.world).as_deref());
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
     let found = move |view: &View<'_>| {
@@ -275,7 +278,7 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
     Some(of_record(build, says, servers, (name, scope, true), move |record| {
-        record.is_some_and(&fits)
+        record.as_deref().is_some_and(&fits)
     }))
 }
 
@@ -284,7 +287,7 @@ fn record_at<'a>(
     (name, scope): &(NetbiosName, ScopeId),
     plan: &Plan,
     world: &'a World,
-) -> Option<&'a NameRecord> {
+) -> Option<Cow<'a, NameRecord>> {
     wins_at(server, plan, world)?.core().names.get(name, scope)
 }
 
@@ -293,8 +296,8 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     // A released record counts as its partners still see it.
     let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
-        let look = |record: &NameRecord| {
-            Some(((record.name, record.scope.clone()), RecordLook::of(Some(record)).print()?))
+        let look = |record: Cow<'_, NameRecord>| {
+            Some(((record.name, record.scope.clone()), RecordLook::of(Some(&record)).print()?))
         };
         names.into_iter().flatten().filter_map(look).collect()
     };
@@ -318,7 +321,7 @@ fn has(server: HostRef, name: &(NetbiosName, ScopeId), plan: &Plan, world: &Worl
     let Some(record) = record_at(server, name, plan, world) else {
         return format!("{own} has no such record");
     };
-    let NameRecord { state, version, owner, .. } = record;
+    let NameRecord { state, version, owner, .. } = &*record;
     let addresses: Vec<String> = record.addresses().map(|a: Ipv4Addr| a.to_string()).collect();
     let owner = owner.address();
     let owner = plan.server_at(owner).map_or(owner.to_string(), |s| plan.server_name(s));

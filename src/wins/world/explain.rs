@@ -62,6 +62,7 @@ pub(crate) fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
     if !wins.starts_after.is_zero() {
         lines.push(format!("starts {} after its host", time(wins.starts_after)));
     }
+    lines.extend(wins.has_file.then(|| "keeps its database in a redb file".into()));
     lines.extend(changes("", &wins.changed));
     lines
 }

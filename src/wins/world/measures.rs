@@ -1,17 +1,17 @@
 //! What WINS servers did: all together, and each by its name.
 
-use super::news::{RecordLook, WinsNews};
+use super::news::{DatabasePrint, WinsNews};
 use crate::base::{SimDuration, SimTime};
 use crate::measure::convergence::Convergence;
 use crate::measure::definition::{Definition, measures};
 use crate::measure::faults::CONVERGE_TIME;
+use crate::measure::figures::{so_many, some_of};
 use crate::measure::losses::LostNames;
 use crate::measure::{Counts, Heading, Measure, Readings, Watcher};
 use crate::scenario::{HostRef, Plan};
 use crate::sim::{Happening, News, What};
 use crate::wins::{Observation, Owner, RequestKind, VersionId};
 use crate::wire::NetbiosName;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -22,6 +22,9 @@ measures! {
         "Requests that servers refused, or for names they did not know.";
     DROPPED = "wins.dropped", "1", Less, Server,
         "Requests that servers read and did not answer.";
+    NO_VERSION = "wins.waits_for_version", "1", Less, Server,
+        "How often a server could not change a record, because it had used up its version ids and the commit that \
+         reserves more was not done. Its host's own names at its start are not counted.";
     BURST_ANSWERED = "wins.burst_answered", "1", Neither, Server,
         "Registrations answered by burst handling: at once, and to be repeated soon.";
     CHALLENGES = "wins.challenges", "1", Neither, Server,
@@ -49,10 +52,10 @@ measures! {
 }
 
 /// What a witness finds of a server.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum OfServer {
     /// It runs, with these records.
-    Opened(Vec<(NetbiosName, RecordLook)>),
+    Opened(DatabasePrint),
     /// So many changes of names wait for its processor; no number while it is off.
     Waiting(f64),
     /// The run is over: so many did at most.
@@ -62,7 +65,7 @@ pub(super) enum OfServer {
 }
 
 /// Whether a server that runs knows a name as its holder has it, or nobody needs it to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct NameKnown(pub NetbiosName, pub bool);
 
 impl News for OfServer {}
@@ -70,18 +73,17 @@ impl News for NameKnown {}
 
 struct MeasuredServer {
     name: String,
-    /// How each record looked last, by the number of its name; 0 where there is none.
-    looks: Vec<u64>,
     queue: Vec<(f64, f64)>,
     counts: Counts,
+    started: SimTime,
+    waited_for_versions: bool,
 }
 
 pub(super) struct WinsMeasures {
     plan: Arc<Plan>,
-    places: Vec<Option<u32>>,
+    hosts: Vec<HostRef>,
+    places: ServerPlaces,
     servers: Vec<MeasuredServer>,
-    /// Names are numbered once, for all servers.
-    numbers: BTreeMap<NetbiosName, usize>,
     /// What is closer together than this shares a point of a chart.
     grain: SimDuration,
     pub(super) convergence: Convergence,
@@ -89,25 +91,47 @@ pub(super) struct WinsMeasures {
     counts: Counts,
 }
 
-/// By host: the place among the servers of the one that it runs, now or at another time. `None` without any.
-pub(super) fn places_of(plan: &Plan) -> Option<Vec<Option<u32>>> {
-    let servers: Vec<HostRef> = plan.wins_servers().collect();
-    let place = |host| Some(servers.binary_search(&plan.server_on(HostRef(host))?).ok()? as u32);
-    (!servers.is_empty()).then(|| (0..plan.hosts.len() as u32).map(place).collect())
+/// The hosts that run a server, now or at another time, each with the place of that among the servers.
+pub(super) struct ServerPlaces(Vec<(HostRef, u32)>);
+
+impl ServerPlaces {
+    /// `None` without any server.
+    pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerPlaces> {
+        let hosts = (0..).zip(servers).flat_map(|(place, server)| {
+            let nodes = plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
+            nodes.unwrap_or(std::slice::from_ref(server)).iter().map(move |&host| (host, place))
+        });
+        let mut all = Vec::from_iter(hosts);
+        all.sort_unstable();
+        (!all.is_empty()).then_some(ServerPlaces(all))
+    }
+
+    /// Asked of every happening: a list by host would be a miss of the cache for each client's.
+    #[inline]
+    pub(super) fn get(&self, host: HostRef) -> Option<u32> {
+        self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)
+    }
 }
 
 pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    let names: Vec<String> = plan.wins_servers().map(|server| plan.server_name(server)).collect();
+    let hosts = Vec::from_iter(plan.wins_servers());
+    let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
     let server = |name| {
         let counts = Counts::of(MEASURES, |measure| !measure.is_counter());
-        MeasuredServer { name, looks: Vec::new(), queue: Vec::new(), counts }
+        MeasuredServer {
+            name,
+            queue: Vec::new(),
+            counts,
+            started: SimTime::ZERO,
+            waited_for_versions: false,
+        }
     };
     let grain = SimDuration(plan.duration.0 / 2000);
     Some(Box::new(WinsMeasures {
         plan: plan.clone(),
-        places: places_of(plan)?,
+        places: ServerPlaces::of(plan, &hosts)?,
         servers: names.iter().cloned().map(server).collect(),
-        numbers: BTreeMap::new(),
+        hosts,
         grain,
         convergence: Convergence::new(names, grain),
         lost: LostNames::default(),
@@ -117,7 +141,7 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
 
 impl Watcher for WinsMeasures {
     fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
-        let s = self.places[host.0 as usize]? as usize;
+        let s = self.places.get(HostRef(host.0))? as usize;
         if let Some(news) = what.news() {
             self.told(s, news, at);
         } else if let Some(found) = what.news() {
@@ -136,11 +160,13 @@ impl Watcher for WinsMeasures {
         out.under(Heading::Names).push(self.lost.measure(end));
         self.convergence.measures(end, out.under(Heading::Names));
         let name_of = |owner: Ipv4Addr| {
-            let server = self.plan.server_at(owner);
+            let server =
+                self.hosts.iter().copied().find(|&it| self.plan.server_address(it) == owner);
             server.map_or_else(|| owner.to_string(), |server| self.plan.server_name(server))
         };
         self.convergence.charts(end, &name_of, out);
         out.under(Heading::Servers).extend(self.counts.measures(&[]));
+        out.remarks.extend(self.remarks());
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
             out.under(Heading::EachServer).extend(counts.measures(&[name]));
             if queue.iter().any(|&(_, waiting)| waiting > 1.0) {
@@ -158,17 +184,11 @@ impl Watcher for WinsMeasures {
 impl WinsMeasures {
     fn told(&mut self, s: usize, news: &WinsNews, at: SimTime) {
         match *news {
-            // With which records it runs a witness tells. A released one counts as partners still see it.
-            WinsNews::Up | WinsNews::Record(_, RecordLook::Released(_)) => {}
-            WinsNews::Down => {
-                self.servers[s].looks.clear();
-                self.convergence.server_life(s, None, at);
-            }
-            WinsNews::Record(name, look) => {
-                let [before, after] = self.looks(s, name, look);
-                let active = i64::from(after != 0) - i64::from(before != 0);
-                self.convergence.record_changed(s, before ^ after, active, at);
-            }
+            // With which records it runs a witness tells.
+            WinsNews::Up => self.servers[s].started = at,
+            WinsNews::Down => self.convergence.server_life(s, None, at),
+            WinsNews::Record { .. } => {}
+            WinsNews::Changed(by) => self.convergence.record_changed(s, by.print, by.active, at),
             WinsNews::Observed(ref seen) => self.observed(s, seen, at),
             WinsNews::Committed => self.servers[s].counts.add(&COMMITS, 1),
         }
@@ -176,11 +196,8 @@ impl WinsMeasures {
 
     fn found(&mut self, s: usize, found: &OfServer, at: SimTime) {
         match *found {
-            OfServer::Opened(ref records) => {
-                records.iter().for_each(|&(name, look)| _ = self.looks(s, name, look));
-                let looks = self.servers[s].looks.iter().filter(|&&look| look != 0);
-                let database = looks.fold((0, 0), |(print, n), look| (print ^ look, n + 1));
-                self.convergence.server_life(s, Some(database), at);
+            OfServer::Opened(all) => {
+                self.convergence.server_life(s, Some((all.print, all.active as u64)), at)
             }
             OfServer::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
             OfServer::LongestQueue(length) => self.servers[s].counts.add(&QUEUE_PEAK, length),
@@ -190,26 +207,38 @@ impl WinsMeasures {
         }
     }
 
-    /// A record looks like this now: its fingerprints before and from now on.
-    fn looks(&mut self, s: usize, name: NetbiosName, look: RecordLook) -> [u64; 2] {
-        let (next, looks) = (self.numbers.len(), &mut self.servers[s].looks);
-        let number = *self.numbers.entry(name).or_insert(next);
-        looks.resize(self.numbers.len(), 0);
-        let after = match look {
-            RecordLook::Active(print) | RecordLook::Released(print) => print.max(1),
-            RecordLook::Gone => 0,
+    /// Why clients were kept waiting by servers that ran.
+    fn remarks(&self) -> impl Iterator<Item = String> {
+        let named = |is: fn(&MeasuredServer) -> bool| {
+            some_of(self.servers.iter().filter(|it| is(it)).map(|it| &it.name))
         };
-        [std::mem::replace(&mut looks[number], after), after]
+        let dropped = self.servers.iter().map(|it| it.counts.get(&QUEUE_DROPPED)).sum();
+        let waits = self.counts.get(&NO_VERSION);
+        let overload = (dropped > 0).then(|| {
+            let who = named(|it| it.counts.get(&QUEUE_DROPPED) > 0);
+            format!("{who}: overloaded; {} found the queue full", so_many(dropped, "request"))
+        });
+        overload.into_iter().chain((waits > 0).then(|| {
+            let (who, changes) = (named(|it| it.waited_for_versions), so_many(waits, "change"));
+            format!(
+                "{who}: out of version ids until the disk had committed more; {changes} had to wait"
+            )
+        }))
     }
 
     fn observed(&mut self, s: usize, seen: &Observation, at: SimTime) {
-        let (all, own) = (&mut self.counts, &mut self.servers[s].counts);
+        let MeasuredServer { counts: own, started, waited_for_versions, .. } = &mut self.servers[s];
+        let all = &mut self.counts;
         match *seen {
             Observation::Answered { positive, request, .. } => {
                 all.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
                 own.add(&REFRESHES, u64::from(request == RequestKind::Refresh));
             }
             Observation::Dropped { .. } => all.add(&DROPPED, 1),
+            Observation::NoVersion { .. } if at > *started => {
+                all.add(&NO_VERSION, 1);
+                *waited_for_versions = true;
+            }
             Observation::BurstAnswered { .. } => all.add(&BURST_ANSWERED, 1),
             Observation::ChallengeBegan { .. } => all.add(&CHALLENGES, 1),
             Observation::Conflict { .. } => all.add(&REPLICA_CONFLICTS, 1),

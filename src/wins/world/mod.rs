@@ -24,7 +24,7 @@ use crate::protocols::Protocol;
 use crate::scenario::Watching;
 
 pub(crate) use measures::NameKnown;
-pub use news::{RecordLook, WinsNews};
+pub use news::{PrintFollower, WinsNews};
 use steps::RecordChanged;
 
 /// What WINS brings.

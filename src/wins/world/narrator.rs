@@ -7,6 +7,7 @@ use crate::scenario::{Narrator, Plan, Saying, machine_at};
 use crate::sim::{Happening, HostId, World};
 use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
 use crate::wire::NetbiosName;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -40,19 +41,19 @@ impl Narrator for WinsNarrator {
         match news {
             WinsNews::Up => Some(known.opened(wins?)),
             WinsNews::Down => Some((Life, "stops WINS".into(), Vec::new())),
-            WinsNews::Record(name, _) => {
+            WinsNews::Record { name, .. } => {
                 let (kind, says) = known.changed(name, wins?, &who)?;
                 Some((kind, says, vec![name.to_string()]))
             }
             WinsNews::Observed(observation) => known.observed(observation, &who),
-            WinsNews::Committed => None,
+            WinsNews::Changed(_) | WinsNews::Committed => None,
         }
     }
 }
 
 type Who<'a> = &'a dyn Fn(Ipv4Addr) -> String;
 
-fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<&NameRecord> {
+fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
     let table = &wins.core().names;
     table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
 }
@@ -73,7 +74,7 @@ impl Remembered {
         let lost: Vec<String> =
             self.records.values().filter(is_lost).map(|old| old.name.to_string()).collect();
         self.records =
-            wins.core().names.iter().map(|record| (record.name, record.clone())).collect();
+            wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
         let starts = format!("starts WINS with {}", so_many(self.records.len() as u64, "record"));
         match lost.is_empty() {
             true => (Life, starts, lost),
@@ -94,7 +95,8 @@ impl Remembered {
         wins: &WinsServer,
         who: Who<'_>,
     ) -> Option<(IncidentKind, String)> {
-        let Some(new) = record_of(wins, name) else {
+        let found = record_of(wins, name);
+        let Some(new) = found.as_deref() else {
             return self
                 .records
                 .remove(&name)
@@ -149,6 +151,9 @@ impl Remembered {
             }
             Observation::Dropped { request, name } => {
                 (Change, format!("leaves a {} of {name} unanswered", request_word(request)), name)
+            }
+            Observation::NoVersion { name } => {
+                (Change, format!("has no version for {name} before its next commit"), name)
             }
             Observation::BurstAnswered { name, ttl } => (
                 Decision,

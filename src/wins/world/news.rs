@@ -1,11 +1,13 @@
 //! What the WINS service of a simulated host tells those who watch.
 
-use crate::base::hash_bytes;
+use crate::base::{Outbox, hash_bytes};
 use crate::sim::{LogEntry, News};
 use crate::wins::{
-    NameKind, NameRecord, NameTable, Observation, RecordState, WinsEvent, WinsVersion,
+    NameKind, NameRecord, NameTable, Observation, RecordState, StoreOp, WinsEvent, WinsOutput,
+    WinsVersion,
 };
 use crate::wire::NetbiosName;
+use std::collections::BTreeMap;
 
 /// What happened to the service.
 #[derive(Copy, Clone, PartialEq, Debug)]
@@ -16,8 +18,15 @@ pub enum WinsNews {
     Down,
     /// Its machine tells something.
     Observed(Observation),
-    /// A record looks like this from outside, which may be different from before.
-    Record(NetbiosName, RecordLook),
+    /// A record of this name, in whatever scope, may have changed.
+    Record {
+        /// Its name.
+        name: NetbiosName,
+        /// Whether it has taken the place of none.
+        is_new: bool,
+    },
+    /// What it would tell clients has changed by this much.
+    Changed(DatabasePrint),
     /// A commit became durable.
     Committed,
 }
@@ -50,14 +59,6 @@ pub enum RecordLook {
 }
 
 impl RecordLook {
-    /// How the records of a name look, those of all scopes as one.
-    pub fn of_name(table: &NameTable, name: NetbiosName) -> RecordLook {
-        let plain = RecordLook::of(table.get(&name, &Default::default()));
-        let scoped =
-            table.in_scopes(name).filter_map(|record| RecordLook::of(Some(record)).print());
-        scoped.fold(plain, |all, print| RecordLook::Active(all.print().unwrap_or(0) ^ print))
-    }
-
     /// The number of the record as partners see it.
     pub fn print(self) -> Option<u64> {
         match self {
@@ -74,6 +75,72 @@ impl RecordLook {
             RecordState::Tombstone => RecordLook::Gone,
             RecordState::Active => RecordLook::Active(fingerprint(record)),
         }
+    }
+}
+
+/// A whole database from outside, or the difference of two.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub struct DatabasePrint {
+    /// The exclusive or of the numbers of its records.
+    pub print: u64,
+    /// How many have one.
+    pub active: i64,
+}
+
+impl DatabasePrint {
+    /// That of a table.
+    pub fn of(table: &NameTable) -> DatabasePrint {
+        let mut all = DatabasePrint::default();
+        table
+            .unsorted()
+            .for_each(|record| all.replace(None, RecordLook::of(Some(&record)).print()));
+        all
+    }
+
+    fn replace(&mut self, old: Option<u64>, new: Option<u64>) {
+        self.print ^= old.unwrap_or(0) ^ new.unwrap_or(0);
+        self.active += i64::from(new.is_some()) - i64::from(old.is_some());
+    }
+}
+
+/// Follows how a database looks, by what its server says of each change: looking the records up again would
+/// cost as much as storing them.
+#[derive(Debug, Default)]
+pub struct PrintFollower {
+    /// The record that is about to change.
+    before: Option<RecordLook>,
+    /// By their numbers, released records that partners know with another one, or not at all.
+    known_as: BTreeMap<u64, Option<u64>>,
+    difference: DatabasePrint,
+}
+
+impl PrintFollower {
+    /// Takes the [`WinsOutput::Undo`] of a change, and then the [`WinsOutput::Store`] that makes it.
+    pub fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+        let look = match *op {
+            StoreOp::Put { record } => {
+                RecordLook::of(NameRecord::decode(out.bytes(record)).ok().as_ref())
+            }
+            StoreOp::Delete { .. } => RecordLook::Gone,
+            _ => return,
+        };
+        let old = match self.before.take() {
+            None => return self.before = Some(look),
+            Some(RecordLook::Released(print)) => {
+                self.known_as.remove(&print).unwrap_or(Some(print))
+            }
+            Some(before) => before.print(),
+        };
+        match look {
+            RecordLook::Released(print) if old == Some(print) => {}
+            RecordLook::Released(print) => _ = self.known_as.insert(print, old),
+            _ => self.difference.replace(old, look.print()),
+        }
+    }
+
+    /// What has changed since this was last asked, if anything.
+    pub fn take_difference(&mut self) -> Option<DatabasePrint> {
+        Some(std::mem::take(&mut self.difference)).filter(|it| *it != DatabasePrint::default())
     }
 }
 

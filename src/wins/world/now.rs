@@ -26,11 +26,11 @@ pub fn record_count(
     world: &World,
 ) -> u64 {
     let Some(wins) = wins_at(server, plan, world) else { return 0 };
-    let fits = |record: &&NameRecord| {
+    let fits = |record: &NameRecord| {
         owner.is_none_or(|owner| record.owner.address() == owner)
             && state.is_none_or(|state| record.state == state)
     };
-    wins.core().names.iter().filter(fits).count() as u64
+    wins.core().names.unsorted().filter(|record| fits(record)).count() as u64
 }
 
 /// Changes of names that wait for a server's processor; no number while the host is off.

@@ -20,6 +20,8 @@ pub struct WinsPlan {
     pub push_to: Vec<PushPlan>,
     /// How long after its host's other services it starts.
     pub starts_after: SimDuration,
+    /// Whether the scenario asks for the real database.
+    pub has_file: bool,
     /// Its timers, limits and switches: those of the version, with what the file changes.
     pub profile: WinsProfile,
     /// What they would be if the registry said nothing.
@@ -135,6 +137,7 @@ pub(crate) fn fresh_wins(profile: HostProfile) -> WinsPlan {
         pull_from: Vec::new(),
         push_to: Vec::new(),
         starts_after: SimDuration::ZERO,
+        has_file: false,
         profile: wins_profile(profile),
         plain_profile: wins_profile(profile),
         changed: Vec::new(),
@@ -173,6 +176,7 @@ pub(crate) fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr)
         first_start: files.chain(statics).collect(),
         starts_after: wins.starts_after,
         clustered: false,
+        has_file: wins.has_file,
     }
 }
 

@@ -153,6 +153,12 @@ impl Build<'_> {
         (wins.pull_from, wins.push_to) = self.partners(own, table);
         self.wins_from_registry(own, host, wins, table);
         wins.starts_after = table.parse("starts_after", values::duration).unwrap_or_default();
+        let store = table.get("store").and_then(|node| node.text());
+        wins.has_file = store == Some("redb");
+        if store == Some("table") && self.plan.wins_cluster(own).is_some() {
+            let message = "the nodes of a cluster hand the database's file to each other";
+            self.out.refuse(table.span("store"), message, "leave `store` out");
+        }
         set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
         wins.changed.extend(set_parameters(&PARAMETERS, &mut wins.profile, table));
         if table.get("persona_non_grata").is_some() {

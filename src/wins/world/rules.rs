@@ -9,6 +9,7 @@ use crate::scenario::{HostRef, NamedRule, Plan, Referee, Refereed, RuleBook};
 use crate::sim::{DiskWiped, Happening, HostId};
 use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
 use crate::wire::{NetbiosName, ScopeId};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -67,7 +68,7 @@ fn wiped(happening: &Happening<'_>, plan: &Plan) -> Option<Owner> {
 }
 
 /// The record of a unique or multihomed name that a client has registered, while it is active.
-fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<&'a NameRecord> {
+fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
     let record = core.names.get(name, &ScopeId::none());
     record.filter(|record| record.is_active() && record.kind.is_held() && !record.is_static())
 }
@@ -120,7 +121,7 @@ impl Referee for GrantReferee {
         let is_gone =
             |name: &NetbiosName, grant: &mut (_, _, _)| !leads_to(wins.core(), name, grant.1);
         match *news {
-            WinsNews::Record(name, _) => grants.extract_if(name..=name, is_gone).for_each(drop),
+            WinsNews::Record { name, .. } => grants.extract_if(name..=name, is_gone).for_each(drop),
             WinsNews::Up => {
                 for (name, (client, _, then)) in grants.extract_if(.., is_gone) {
                     let [server, client] = [host, client].map(|one| run.name_of(one));
@@ -150,10 +151,10 @@ impl Referee for HolderReferee {
         let (name, rule) = match *news {
             WinsNews::Up => {
                 let all = core.names.iter().filter_map(|record| registered(core, &record.name));
-                *records = all.map(|record| (record.name, record.clone())).collect();
+                *records = all.map(|record| (record.name, record.into_owned())).collect();
                 return;
             }
-            WinsNews::Record(name, _) => (name, None),
+            WinsNews::Record { name, .. } => (name, None),
             WinsNews::Observed(seen) => match seen {
                 // The holder has had its say.
                 Observation::ChallengeEnded { name, held: false } => (name, None),
@@ -168,10 +169,10 @@ impl Referee for HolderReferee {
                 }
                 _ => return,
             },
-            WinsNews::Down | WinsNews::Committed => return,
+            WinsNews::Down | WinsNews::Changed(_) | WinsNews::Committed => return,
         };
         let before = match registered(core, &name) {
-            Some(record) => records.insert(name, record.clone()),
+            Some(record) => records.insert(name, record.into_owned()),
             None => records.remove(&name),
         };
         if let (Some(rule), Some(before)) = (rule, before)

@@ -13,16 +13,13 @@ const RECORDS: StateHead =
 
 pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
     if glance.plan.wins_servers().any(|server| server == glance.me) {
-        let records = glance.host().wins().map(|wins| wins.core().names.iter().count().to_string());
+        let records = glance.host().wins().map(|wins| wins.core().names.len().to_string());
         out.row(
             SERVERS,
             &[&if records.is_some() { "runs" } else { "stopped" }, &records.unwrap_or_default()],
         );
     }
-    let mut records =
-        Vec::from_iter(glance.host().wins().iter().flat_map(|wins| wins.core().names.iter()));
-    records.sort_by_key(|record| (record.name, &record.scope));
-    for record in records {
+    for record in glance.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {
         let scope = String::from_utf8_lossy(record.scope.as_bytes());
         let name = format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." });
         let kind =

@@ -1,7 +1,7 @@
 //! What is true of WINS servers: which run and with what, how much waits for them, what they lack at the end.
 
-use super::measures::{OfServer, places_of};
-use super::news::{RecordLook, WinsNews};
+use super::measures::{OfServer, ServerPlaces};
+use super::news::{DatabasePrint, WinsNews};
 use super::now::{serving, waiting, wins_at};
 use crate::base::SimTime;
 use crate::measure::ExpectationResult;
@@ -16,22 +16,24 @@ use std::sync::Arc;
 struct WinsWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
-    /// By host.
-    places: Vec<Option<u32>>,
+    places: ServerPlaces,
     /// By server: what was told of its queue last.
     waiting: Vec<f64>,
+    /// The server whose queue was looked at last in this event.
+    seen: Option<u32>,
 }
 
 pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     let servers: Vec<HostRef> = plan.wins_servers().collect();
     let waiting = vec![f64::NAN; servers.len()];
-    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places: places_of(plan)?, waiting }))
+    let places = ServerPlaces::of(plan, &servers)?;
+    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places, waiting, seen: None }))
 }
 
 impl Witness for WinsWitness {
     fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
         let host = HostRef(happening.host.0);
-        let Some(place) = self.places[host.index()] else { return };
+        let Some(place) = self.places.get(host) else { return };
         if let What::Down(how) = happening.what {
             if how != Death::ShutDown {
                 out.note(host, how.words().into());
@@ -58,8 +60,17 @@ impl Witness for WinsWitness {
                     out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
                 }
             }
-            Some(WinsNews::Observed(_)) => self.look_at_queue(place as usize, world, out),
-            Some(WinsNews::Record(..) | WinsNews::Committed) | None => {}
+            // Once is enough, for the world is as the whole event has left it.
+            Some(WinsNews::Observed(_)) if self.seen.replace(place) != Some(place) => {
+                self.look_at_queue(place as usize, world, out)
+            }
+            Some(
+                WinsNews::Observed(_)
+                | WinsNews::Record { .. }
+                | WinsNews::Changed(_)
+                | WinsNews::Committed,
+            )
+            | None => {}
         }
     }
 
@@ -70,7 +81,8 @@ impl Witness for WinsWitness {
         world: &World,
         out: &mut dyn Audience,
     ) {
-        let place = worked.and_then(|host| self.places[host.index()]);
+        self.seen = None;
+        let place = worked.and_then(|host| self.places.get(host));
         if let Some(place) = place.filter(|&place| self.waiting[place as usize] > 0.0) {
             self.look_at_queue(place as usize, world, out);
         }
@@ -103,8 +115,10 @@ impl Witness for WinsWitness {
         Some(match happening.what.news()? {
             WinsNews::Up => format!("WINS starts on {host}"),
             WinsNews::Down => format!("WINS ends on {host}"),
-            WinsNews::Record(name, _) => format!("the record of {name} on {host} has changed"),
-            WinsNews::Observed(_) => format!("WINS on {host} has other records"),
+            WinsNews::Record { name, .. } => format!("the record of {name} on {host} has changed"),
+            WinsNews::Observed(_) | WinsNews::Changed(_) => {
+                format!("WINS on {host} has other records")
+            }
             WinsNews::Committed => return None,
         })
     }
@@ -115,7 +129,7 @@ impl Witness for WinsWitness {
     }
 
     fn shows_registry(&self, host: HostRef) -> bool {
-        self.places[host.index()].is_some()
+        self.places.get(host).is_some()
     }
 }
 
@@ -150,7 +164,5 @@ impl WinsWitness {
 
 fn opened(host: HostRef, world: &World, out: &mut dyn Audience) {
     let Some(wins) = world.host(host.id()).wins() else { return };
-    let table = &wins.core().names;
-    let looks = table.iter().map(|record| (record.name, RecordLook::of_name(table, record.name)));
-    out.tell(host, What::told(&OfServer::Opened(looks.collect())));
+    out.tell(host, What::told(&OfServer::Opened(DatabasePrint::of(&wins.core().names))));
 }

@@ -191,6 +191,11 @@ pub static SERVER: Spec = Spec {
                 "UpdateCount (at least 20). Default 20.",
             ),
             key("starts_after", Duration, "How long after its host's other services. Default 0s."),
+            key(
+                "store",
+                Word(&["table", "redb"]),
+                "Its database: the name table with an undo log, or the real file. Default table; in a cluster redb.",
+            ),
             key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
             key(
                 "persona_non_grata",

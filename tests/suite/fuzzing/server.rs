@@ -385,6 +385,7 @@ impl Rig {
                 }
                 WinsOutput::StreamClose { stream } => drop(self.lines.remove(&stream)),
                 WinsOutput::Store(op) => self.keep(op, &out, features),
+                WinsOutput::Undo(_) => panic!("nobody has asked for that"),
                 WinsOutput::Backup(_) => self.backup = true,
                 // The world would start it again: the script does, or does not.
                 WinsOutput::Failed => features.reach(56, 0),
@@ -458,7 +459,7 @@ impl Rig {
     /// Everything that must agree.
     fn check_whole(&self) {
         let names = &self.server.core().names;
-        let all: Vec<&NameRecord> = names.iter().collect();
+        let all = Vec::from_iter(names.iter());
         assert_eq!(all.len(), names.len());
         let sorted = all.is_sorted_by(|a, b| (a.name, &a.scope) < (b.name, &b.scope));
         assert!(sorted, "names come in their order, each once");
@@ -466,7 +467,7 @@ impl Rig {
         let mut by_owner = 0;
         for &owner in &owners {
             let every = VersionId::ZERO..=VersionId(u64::MAX);
-            let of_owner: Vec<&NameRecord> = names.of_owner(owner, every).collect();
+            let of_owner = Vec::from_iter(names.of_owner(owner, every));
             assert!(of_owner.iter().all(|record| record.owner == owner));
             assert!(of_owner.is_sorted_by_key(|record| record.version));
             // Of another owner a restart in the middle of a pull may know records above what it asked for
@@ -483,13 +484,13 @@ impl Rig {
         let mut key = Vec::new();
         assert_eq!(self.store.len(), all.len(), "as many records are stored as there are");
         for record in &all {
-            assert_eq!(names.get(&record.name, &record.scope), Some(*record));
+            assert_eq!(names.get(&record.name, &record.scope).as_ref(), Some(record));
             *told.entry((record.name, record.state)).or_insert(0i64) += 1;
             key.clear();
             NameRecord::encode_key(&record.name, &record.scope, &mut key);
             let body = self.store.get(&key).expect("a record in the table is in the store");
             let stored = NameRecord::decode(&[&key[..], body].concat());
-            assert_eq!(stored.as_ref(), Ok(*record), "the store holds what the table holds");
+            assert_eq!(stored.as_ref(), Ok(&**record), "the store holds what the table holds");
         }
         let events = self.told.iter().filter(|&(_, &count)| count != 0);
         assert!(events.eq(told.iter()), "events tell of every record that came, changed or went");

@@ -51,6 +51,7 @@ pub fn failover() -> RunResult {
         }],
         notable: notable(),
         notable_left_out: 0,
+        remarks: Vec::new(),
         notes: Vec::new(),
         host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
         ..RunResult::default()

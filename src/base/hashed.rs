@@ -6,14 +6,14 @@
 //!
 //! Promised: nothing here depends on the key but time. The order of entries is never shown.
 
-use crate::wire::{NetbiosName, ScopeId};
+use super::prefetch;
 
 /// Entries of the smallest table.
 const PLACES_MIN: usize = 8;
 
 /// The table.
 #[derive(Clone, Debug, Default)]
-pub(super) struct HashIndex {
+pub struct HashIndex {
     places: Vec<u64>,
     len: usize,
     key: u64,
@@ -21,10 +21,11 @@ pub(super) struct HashIndex {
 
 /// A name's hash; equal names have equal ones.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct NameHash(u32);
+pub struct NameHash(u32);
 
 const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
 
+#[inline]
 fn fold(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
     product as u64 ^ (product >> 64) as u64
@@ -32,27 +33,34 @@ fn fold(a: u64, b: u64) -> u64 {
 
 impl HashIndex {
     /// An empty table with this key.
-    pub(super) fn keyed(key: u64) -> HashIndex {
+    pub fn keyed(key: u64) -> HashIndex {
         HashIndex { key, ..HashIndex::default() }
     }
 
     /// How many entries.
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.len
     }
 
-    /// The hash of a name.
-    pub(super) fn hash(&self, name: &NetbiosName, scope: &ScopeId) -> NameHash {
-        let [low, high] = *name.as_bytes().as_chunks::<8>().0 else { return NameHash(0) };
+    /// Whether there is none.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// The hash of a name and of what goes with it, which is mostly nothing.
+    #[inline]
+    pub fn hash(&self, name: &[u8; 16], more: &[u8]) -> NameHash {
+        let [low, high] = *name.as_chunks::<8>().0 else { return NameHash(0) };
         let mixed = fold(u64::from_le_bytes(low) ^ self.key, u64::from_le_bytes(high) ^ MULTIPLIER);
         let mut mixed = fold(mixed ^ self.key.rotate_left(32), MULTIPLIER);
-        for &byte in scope.as_bytes() {
+        for &byte in more {
             mixed = fold(mixed ^ u64::from(byte), MULTIPLIER);
         }
         NameHash((mixed >> 32) as u32)
     }
 
     /// Where an entry of this hash would like to be.
+    #[inline]
     fn home(&self, hash: u32) -> usize {
         // The high bits: `places.len()` is a power of two up to 2^32.
         ((u64::from(hash) * self.places.len() as u64) >> 32) as usize
@@ -78,12 +86,18 @@ impl HashIndex {
     }
 
     /// The slot with this hash for which `is_it` says so.
-    pub(super) fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
+    pub fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         self.place(hash, is_it).map(|at| self.places[at] as u32 - 1)
     }
 
+    /// A hint that this hash will be looked for soon.
+    #[inline]
+    pub fn prefetch(&self, hash: NameHash) {
+        self.places.get(self.home(hash.0)).into_iter().for_each(prefetch);
+    }
+
     /// Adds a slot that is not there yet.
-    pub(super) fn insert(&mut self, hash: NameHash, slot: u32) {
+    pub fn insert(&mut self, hash: NameHash, slot: u32) {
         // At most three quarters full: searches stay within a cache line or two.
         if (self.len + 1) * 4 > self.places.len() * 3 {
             self.grow();
@@ -109,7 +123,7 @@ impl HashIndex {
     }
 
     /// Takes a slot out and returns it.
-    pub(super) fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
+    pub fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         let mut gap = self.place(hash, is_it)?;
         let slot = self.places[gap] as u32 - 1;
         self.len -= 1;
@@ -133,8 +147,39 @@ impl HashIndex {
     }
 
     /// All slots, in no order.
-    pub(super) fn slots(&self) -> impl Iterator<Item = u32> + '_ {
+    pub fn slots(&self) -> impl Iterator<Item = u32> + '_ {
         self.places.iter().filter(|&&entry| entry != 0).map(|&entry| entry as u32 - 1)
+    }
+}
+
+/// Names, numbered from 0 as they come: what is known of each can stand in a dense list. None is forgotten.
+#[derive(Clone, Debug, Default)]
+pub struct NameNumbers {
+    index: HashIndex,
+    names: Vec<[u8; 16]>,
+}
+
+impl NameNumbers {
+    /// The number of a name that has come.
+    #[inline]
+    pub fn find(&self, name: &[u8; 16]) -> Option<usize> {
+        let is_it = |number: u32| self.names[number as usize] == *name;
+        self.index.find(self.index.hash(name, &[]), is_it).map(|number| number as usize)
+    }
+
+    /// The number of a name, the next one if it is new.
+    #[inline]
+    pub fn number(&mut self, name: &[u8; 16]) -> usize {
+        self.find(name).unwrap_or_else(|| {
+            self.index.insert(self.index.hash(name, &[]), self.names.len() as u32);
+            self.names.push(*name);
+            self.names.len() - 1
+        })
+    }
+
+    /// All of them, by number.
+    pub fn names(&self) -> &[[u8; 16]] {
+        &self.names
     }
 }
 
@@ -177,12 +222,11 @@ mod tests {
     #[test]
     fn names_spread_evenly_and_the_key_matters() {
         let (mut a, b) = (HashIndex::keyed(1), HashIndex::keyed(2));
-        let scope = ScopeId::none();
         let mut longest = 0;
         for n in 0..100_000u32 {
-            let name: NetbiosName = format!("DESK-{n}").parse().unwrap();
-            a.insert(a.hash(&name, &scope), n);
-            assert_ne!((n, a.hash(&name, &scope)), (n, b.hash(&name, &scope)));
+            let name: [u8; 16] = format!("DESK-{n:<11}").as_bytes().try_into().unwrap();
+            a.insert(a.hash(&name, &[]), n);
+            assert_ne!((n, a.hash(&name, &[])), (n, b.hash(&name, &[])));
         }
         let mut run = 0;
         for &entry in &a.places {

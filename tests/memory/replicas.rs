@@ -1,0 +1,41 @@
+//! What a further server that replicates everything costs a run.
+
+use crate::{alone, counting, lab};
+use winstorm::explore::{RunOptions, run};
+use winstorm::sim::World;
+
+const DESKS: i64 = 3000;
+/// Most bytes that a replica may cost, with its indexes and all that watches it. A record alone has 80.
+const REPLICA_BYTES_MAX: i64 = 80;
+
+/// Bytes in use at the end of a run, and the records of all servers.
+fn cost(replicas: u32) -> (i64, i64) {
+    let plan = lab::plan(&format!(
+        r#"
+title = "replicas"
+duration = "10min"
+subnet.lan = "10.0.0.0/19"
+host.hub = {{ on = "lan", wins = {{ push_to = ["spoke-1"], only_configured_partners = false }} }}
+host."spoke-{{1..{replicas}}}" = {{ on = "lan", wins = {{ pull_from = ["hub"], pull_interval = "1min" }} }}
+host."desk-{{1..{DESKS}}}" = {{ on = "lan", boot = "1min..6min", nbt.servers = ["hub"] }}
+"#
+    ));
+    let (before, mut cost) = (counting::live(), (0, 0));
+    let mut at_end = |world: &World| {
+        let servers = world.hosts().iter().filter_map(|host| host.wins());
+        cost = (counting::live() - before, servers.map(|it| it.core().names.len() as i64).sum());
+    };
+    run("replicas", &plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() })
+        .expect("a run");
+    cost
+}
+
+#[test]
+fn a_replica_costs_less_than_a_record() {
+    let _turn = alone();
+    let (few, many) = (cost(1), cost(4));
+    assert!(many.1 - few.1 >= 9 * DESKS, "{few:?} {many:?}");
+    let each = (many.0 - few.0) / (many.1 - few.1);
+    println!("a replica: {each} bytes");
+    assert!(each <= REPLICA_BYTES_MAX, "{each} bytes a replica");
+}

@@ -1,0 +1,100 @@
+//! What large runs rest on, at a small size: a second thread changes nothing, and overload is said in words.
+
+use crate::lab;
+use std::path::Path;
+use std::sync::Arc;
+use winstorm::explore::{RunOptions, run};
+use winstorm::measure::{RunResult, Verdict};
+use winstorm::report::{self, Extras, Style};
+use winstorm::scenario::{SMALL, load_file};
+
+fn result(file: &str, overrides: &[&str], is_alone: bool) -> RunResult {
+    let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
+    let plan = load_file(Path::new(file), &overrides).unwrap_or_else(|why| panic!("{why}"));
+    run(file, &Arc::new(plan), RunOptions { is_alone, ..RunOptions::default() }).expect("a world")
+}
+
+fn summary(result: &RunResult) -> String {
+    report::text(result, &Extras::default(), Style::PLAIN)
+}
+
+#[test]
+fn a_second_thread_changes_no_digest_verdict_figure_or_line() {
+    // Watchers that nobody asks, that a condition asks all the time, and that have words for the timeline.
+    for (file, overrides) in [
+        (lab::MILLION, &[SMALL][..]),
+        ("scenarios/storms/power-return.toml", &[SMALL]),
+        ("scenarios/storms/monday-morning.toml", &[SMALL]),
+        ("scenarios/cluster/failover.toml", &[]),
+    ] {
+        let [one, two] = [false, true].map(|is_alone| result(file, overrides, is_alone));
+        assert_eq!(one.verdict(), Verdict::Pass, "{}", summary(&one));
+        // By their text, in which the gaps of charts are equal.
+        assert!(format!("{one:?}") == format!("{two:?}"), "{file}");
+    }
+}
+
+#[test]
+fn the_summary_says_that_servers_are_overloaded() {
+    let remarks = |design| {
+        // A queue that is shorter by as much as the storm is.
+        let queue = "host.wins-2.wins.registration_queue_max=25";
+        let boot = "host.pc2-{1..125000}.boot_takes=30s";
+        summary(&result(
+            lab::MILLION,
+            &[SMALL, queue, boot, "workload.power-return.boot_storm.within=60ms", design],
+            false,
+        ))
+    };
+    assert!(!remarks("vary.servers=of-today").contains("remarks"));
+    let said = remarks("vary.servers=of-1996");
+    assert!(
+        said.contains("wins-2: overloaded;") && said.contains("requests found the queue full"),
+        "{said}"
+    );
+}
+
+#[test]
+fn the_summary_says_that_names_waited_for_versions() {
+    let with = |sync: &str| {
+        lab::run(&format!(
+            r#"
+title = "a slow disk"
+duration = "5min"
+subnet.lan = "10.0.0.0/24"
+host.wins = {{ on = "lan", boot_takes = "20s", disk.sync = "{sync}", wins = true }}
+host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
+"#
+        ))
+    };
+    let (quick, slow) = (with("10ms"), with("10s"));
+    assert!(quick.remarks.is_empty() && lab::figure(&quick, "wins.waits_for_version") == 0.0);
+    assert!(lab::figure(&slow, "wins.waits_for_version") > 0.0);
+    assert!(summary(&slow).contains("wins: out of version ids until"), "{}", summary(&slow));
+    assert!(report::json(&slow, None).contains("out of version ids"));
+}
+
+#[test]
+fn the_announcement_of_a_server_wakes_servers_and_no_client() {
+    let wake_ups = |desks: u32, announces: bool| {
+        let step = r#"set_value = { on = "wins-1", key = 'HKLM\SYSTEM\CurrentControlSet\Services\WINS\Parameters', value = "McastIntvl", data = 2400 }"#;
+        let plan = lab::plan(&format!(
+            r#"
+title = "announcements"
+duration = "2h"
+subnet.lan = "10.0.0.0/24"
+host."wins-{{1..3}}" = {{ on = "lan", wins = true }}
+host."desk-{{1..{desks}}}" = {{ on = "lan", nbt.servers = ["wins-2"] }}
+step = [{{ at = "5min", {step} }}, {{ at = "6min", stop_wins = "wins-1" }}{}]
+"#,
+            if announces { r#", { at = "7min", start_wins = "wins-1" }"# } else { "" }
+        ));
+        let mut wake_ups = 0;
+        let mut at_end = |world: &winstorm::sim::World| wake_ups = world.wake_ups();
+        run("", &plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() })
+            .expect("a run");
+        wake_ups
+    };
+    let [few, many] = [2, 50].map(|desks| wake_ups(desks, true) - wake_ups(desks, false));
+    assert!(few > 0 && many == few, "{few} and {many}");
+}

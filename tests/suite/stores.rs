@@ -1,0 +1,228 @@
+//! The two stores of a simulated WINS server under the same changes and the same cuts: the name table with its
+//! undo log must do what `redb` does.
+
+use crate::lab;
+use std::net::Ipv4Addr;
+use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm::nameserver::world::SimulatedStore;
+use winstorm::sim::disk::{Disk, DiskLoss, DiskParams};
+use winstorm::wins::*;
+use winstorm::wire::ScopeId;
+
+const OTHER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
+
+/// A server with its store on its disk.
+struct StoreBench {
+    disk: Disk,
+    store: SimulatedStore,
+    server: WinsServer,
+}
+
+fn new_server() -> WinsServer {
+    let (address, profile) = (Ipv4Addr::new(10, 0, 0, 1), WinsProfile::new(WinsVersion::W2k3, 0));
+    WinsServer::new(
+        WinsConfig { address, profile, partners: Vec::new() },
+        Streams::new(1).stream("wins"),
+    )
+}
+
+impl StoreBench {
+    fn new(has_file: bool) -> StoreBench {
+        let (disk, store) = (Disk::new(DiskParams::default()), SimulatedStore::new(has_file));
+        StoreBench { disk, store, server: new_server() }
+    }
+
+    fn start(&mut self, now: SimTime) -> LoadedStore {
+        let loaded = self.store.open(self.disk.open("wins.mdb")).expect("it opens");
+        self.server.share_records(&RecordPool::default());
+        self.server.tell_undo();
+        self.server.load(loaded.clone());
+        self.tell(WinsInput::Start, now);
+        loaded
+    }
+
+    fn tell(&mut self, input: WinsInput<'_>, time: SimTime) {
+        let mut out = Outbox::default();
+        self.server.handle(input, Now { time, wall: WallTime(time.0) }, &mut out);
+        for item in &out.items {
+            match item {
+                WinsOutput::Store(op) => self.store.apply(op, &out),
+                WinsOutput::Undo(op) => self.store.note_undo(op, &out),
+                _ => {}
+            }
+        }
+    }
+
+    /// When the disk will be done with it.
+    fn commit(&mut self, now: SimTime) -> SimTime {
+        self.store.commit().expect("it is written");
+        self.disk.submit(now).unwrap_or(now)
+    }
+
+    fn records(&self) -> Vec<NameRecord> {
+        self.server.core().names.iter().map(|record| record.into_owned()).collect()
+    }
+
+    fn end(&mut self, how: Option<DiskLoss>, now: SimTime, chance: &mut Stream) {
+        how.map_or_else(|| self.disk.program_stopped(), |how| _ = self.disk.lose(how, now, chance));
+        self.store.close(std::mem::replace(&mut self.server, new_server()).into_names());
+    }
+}
+
+fn put(name: &str, version: u64, addresses: u64) -> PutRecord {
+    PutRecord {
+        name: name.parse().expect("a name"),
+        scope: ScopeId::none(),
+        kind: if addresses == 1 { NameKind::Unique } else { NameKind::Multihomed },
+        state: RecordState::Active,
+        is_static: false,
+        owner: Some(OTHER),
+        version: Some(VersionId(version)),
+        addresses: (1..=addresses).map(|n| Ipv4Addr::new(10, 1, version as u8, n as u8)).collect(),
+        member_owner: None,
+    }
+}
+
+/// Changes of every kind, the same for both.
+fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
+    for _ in 0..=chance.below(20) {
+        let version = chance.between(1, 1 << 20);
+        let mut record = put(&format!("PC{}", chance.below(30)), version, chance.between(1, 3));
+        if chance.below(5) == 0 {
+            record.scope = ScopeId::replicated(b"lab").expect("a scope");
+        }
+        let (kind, owner) = (chance.below(40), Owner(OTHER));
+        for bench in both.iter_mut() {
+            let PutRecord { name, scope, .. } = record.clone();
+            let action = match kind {
+                0 => OperatorAction::DeleteOwner { owner: OTHER },
+                1..10 => OperatorAction::DeleteRecord { name, scope },
+                // Far above the counter, this makes it reserve again.
+                10..13 => OperatorAction::PutRecord(PutRecord { owner: None, ..record.clone() }),
+                _ => OperatorAction::PutRecord(record.clone()),
+            };
+            bench.tell(WinsInput::Operator(action), now);
+            if kind % 4 == 3 {
+                let op = StoreOp::OwnerMaximum { owner, version: VersionId(version) };
+                bench.store.apply(&op, &Outbox::default());
+            }
+        }
+    }
+}
+
+#[test]
+fn the_same_comes_back_from_both_after_the_same_cuts() {
+    // Cuts after which both were compared, cuts in a commit, and how many of those counted in each store.
+    let (mut compared, mut interrupted, mut counted) = (0, 0, [0, 0]);
+    for seed in 0..150 {
+        let chance = &mut Streams::new(seed).stream("cuts");
+        let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
+        both.iter_mut().for_each(|bench| _ = bench.start(now));
+        for _ in 0..6 {
+            for _ in 0..=chance.below(3) {
+                change(&mut both, now, chance);
+                now = both.each_mut().map(|it| it.commit(now)).into_iter().max().expect("two");
+                both.iter_mut().for_each(|it| it.store.durable());
+            }
+            // Durable, then perhaps on its way, then never committed.
+            let mut possible = vec![both[0].records()];
+            let mut cut_at = [now; 2];
+            if chance.below(2) == 0 {
+                change(&mut both, now, chance);
+                let done = both.each_mut().map(|it| it.commit(now));
+                let thousandths = chance.below(1200);
+                cut_at = done.map(|done| now + done.since(now) * thousandths / 1000);
+                possible.truncate(usize::from(thousandths < 1000));
+                possible.push(both[0].records());
+            }
+            change(&mut both, now, chance);
+            let how = match chance.below(12) {
+                0 => Some(DiskLoss::Wipe),
+                1 | 2 => None,
+                3..6 => Some(DiskLoss::Crash),
+                _ => Some(DiskLoss::PowerCut),
+            };
+            match how {
+                Some(DiskLoss::Wipe) => possible = vec![Vec::new()],
+                None => possible = possible.split_off(possible.len() - 1),
+                Some(_) => {}
+            }
+            now += SimDuration::from_secs(10);
+            let [table, file] = [0, 1].map(|n| {
+                both[n].end(how, cut_at[n], chance);
+                both[n].start(now)
+            });
+            let places =
+                [&table, &file].map(|back| possible.iter().position(|it| *it == back.records));
+            assert!(places.iter().all(Option::is_some), "seed {seed}, {how:?}: {places:?}");
+            if let [before, after] = &possible[..] {
+                interrupted += 1;
+                (0..2).for_each(|n| counted[n] += places[n].unwrap_or(0));
+                // Chance has taken them apart, or may have where no record shows it.
+                if places[0] != places[1] || before == after {
+                    break;
+                }
+            }
+            assert_eq!(table, file, "seed {seed}, {how:?}");
+            compared += 1;
+        }
+    }
+    println!("{compared} compared; of {interrupted} interrupted commits {counted:?} counted");
+    assert!(compared > 400 && interrupted > 100);
+    assert!(counted.iter().all(|&n| n > 10) && counted[0].abs_diff(counted[1]) * 8 < interrupted);
+}
+
+#[test]
+fn commits_and_starts_take_about_as_long_in_both() {
+    let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
+    let (chance, mut machines, mut ratios) = (&mut Streams::new(1).stream("names"), 0, Vec::new());
+    let mut wait = |done: [SimTime; 2], now: &mut SimTime| {
+        ratios.push(done[0].since(*now).0 * 100 / done[1].since(*now).0);
+        *now = done[0].max(done[1]);
+    };
+    while machines < 3000 {
+        both.iter_mut().for_each(|bench| _ = bench.start(now));
+        wait(both.each_mut().map(|it| it.commit(now)), &mut now);
+        for more in [1, 3, 1 + machines / 30, 1 + machines / 3] {
+            for _ in 0..more {
+                let (name, at) = (chance.below(1_000_000), now);
+                for suffix in ["00", "03", "20"] {
+                    let action =
+                        OperatorAction::PutRecord(put(&format!("PC{name}#{suffix}"), name, 1));
+                    both.iter_mut().for_each(|it| it.tell(WinsInput::Operator(action.clone()), at));
+                }
+            }
+            machines += more;
+            wait(both.each_mut().map(|it| it.commit(now)), &mut now);
+        }
+        both.iter_mut().for_each(|bench| bench.end(Some(DiskLoss::PowerCut), now, chance));
+    }
+    ratios.sort_unstable();
+    println!("table in per cent of redb: {ratios:?}");
+    let at = |percent: usize| ratios[(ratios.len() - 1) * percent / 100];
+    assert!((90..=110).contains(&at(50)) && at(10) >= 75 && at(90) <= 133, "{ratios:?}");
+    assert!(at(0) >= 50 && at(100) <= 200, "{ratios:?}");
+    assert!(both[0].disk.memory() * 20 < both[1].disk.memory());
+}
+
+#[test]
+fn a_scenario_chooses_the_store_and_a_cluster_has_the_file() {
+    let with = |store: &str| {
+        let text = lab::SITES.replace("wins = { ", &format!("wins = {{ {store}"));
+        assert!(store.is_empty() || text != lab::SITES);
+        lab::run(&text).digest
+    };
+    assert_eq!(with(""), with("store = \"table\", "));
+    assert_ne!(with(""), with("store = \"redb\", "));
+    let file = "scenarios/cluster/replicate-or-cluster.toml";
+    let text = std::fs::read_to_string(file).expect("it is shipped");
+    let text = text.replace("server\" = { ", "server\" = { store = \"table\", ");
+    let refused =
+        winstorm::scenario::load(
+            file,
+            &text,
+            &["vary.design=both".into()],
+            &|_| Err(String::new()),
+        );
+    assert!(refused.is_err_and(|why| why.to_string().contains("hand the database's file")));
+}
