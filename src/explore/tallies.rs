@@ -284,6 +284,7 @@ mod tests {
             p90: 2.0,
             p99: 3.0,
             max,
+            dispersion: None,
         };
         let measures = [
             measure("wins.answered_yes", "1", 1, 157.0),

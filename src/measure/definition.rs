@@ -109,7 +109,8 @@ impl Definition {
     pub fn count(&self, parts: &[&str], value: f64) -> Measure {
         debug_assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
-        Measure { name: self.named(parts), unit: self.unit.into(), n: 1, min, p50, p90, p99, max }
+        let (name, unit) = (self.named(parts), self.unit.into());
+        Measure { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
     /// A distribution in short; `None` without values.
@@ -117,7 +118,8 @@ impl Definition {
         debug_assert!(self.each && self.unit == "s", "{} is none", self.name);
         let (n, [min, p50, p90, p99, max]) = values.in_short()?;
         let (name, unit) = (self.named(parts), self.unit.into());
-        Some(Measure { name, unit, n, min, p50, p90, p99, max })
+        let dispersion = Some(Box::new(values.dispersion()));
+        Some(Measure { name, unit, n, min, p50, p90, p99, max, dispersion })
     }
 
     /// The name with these parts instead of its capitals.

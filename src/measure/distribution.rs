@@ -1,11 +1,18 @@
 //! Distributions with fixed memory, exact to three digits.
 
-use super::result::Histogram;
+use super::result::{Dispersion, Histogram};
 use crate::base::{SimDuration, SimTime};
 use hdrhistogram::Histogram as Hdr;
 
 /// How many quantiles stand for a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
+/// In seconds.
+const MICROSECOND: f64 = 1e-6;
+/// Into how many equal bins the way from a power of two microseconds to the next is divided. A power of two
+/// itself, so that no edge cuts through what [`Hdr`] counts as one value.
+const BINS_A_DOUBLING: u16 = 16;
+/// No duration lies in a bin beyond this one.
+pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 
 /// A distribution of durations, kept in microseconds and shown in seconds.
 #[derive(Clone, Debug)]
@@ -13,12 +20,14 @@ pub struct Distribution {
     values: Hdr<u64>,
     /// The smallest and the largest as they were, without the grain of the others.
     ends: (u64, u64),
+    /// The sum of the values, and that of their squares.
+    sums: (u128, u128),
 }
 
 impl Default for Distribution {
     fn default() -> Distribution {
         let values = Hdr::new(3).expect("three significant digits are allowed");
-        Distribution { values, ends: (u64::MAX, 0) }
+        Distribution { values, ends: (u64::MAX, 0), sums: (0, 0) }
     }
 }
 
@@ -35,6 +44,8 @@ impl Distribution {
     pub fn record_duration(&mut self, d: SimDuration) {
         let value = d.0 / 1000;
         self.ends = (self.ends.0.min(value), self.ends.1.max(value));
+        let wide = u128::from(value);
+        self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
         let grown = self.values.record(value);
         debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
     }
@@ -46,13 +57,29 @@ impl Distribution {
 
     /// Only of one that has values.
     fn seconds(&self, value: u64) -> f64 {
-        value.clamp(self.ends.0, self.ends.1) as f64 * 1e-6
+        value.clamp(self.ends.0, self.ends.1) as f64 * MICROSECOND
     }
 
     /// How many values there are; the smallest, the median, p90, p99 and the largest. `None` without any.
     pub(super) fn in_short(&self) -> Option<(u64, [f64; 5])> {
         let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
         (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
+    }
+
+    /// Only of one that has values.
+    pub(super) fn dispersion(&self) -> Dispersion {
+        let (n, (sum, squares)) = (u128::from(self.values.len()), self.sums);
+        // Around the whole part of the mean, in integers: floats would lose a small spread of large values.
+        let (whole, rest) = (sum / n, sum % n);
+        let around = squares.saturating_sub(whole.saturating_mul(sum + rest));
+        let fraction = rest as f64 / n as f64;
+        let variance = around as f64 / n as f64 - fraction * fraction;
+        let count = |bin| (bin, self.values.count_between(start_of(bin), start_of(bin + 1) - 1));
+        let bins = (bin_of(self.ends.0)..=bin_of(self.ends.1)).map(count);
+        let mut bins: Vec<_> = bins.filter(|(_, count)| *count > 0).collect();
+        bins.shrink_to_fit(); // a sweep keeps those of all its runs
+        let mean = (whole as f64 + fraction) * MICROSECOND;
+        Dispersion { mean, deviation: variance.max(0.0).sqrt() * MICROSECOND, bins }
     }
 
     /// As a line of a chart: all values if they are few, quantiles if many. `None` without any.
@@ -67,6 +94,22 @@ impl Distribution {
         let (chart, line, unit) = (chart.into(), line.into(), "s".into());
         (count > 0).then_some(Histogram { chart, line, unit, count, values })
     }
+}
+
+/// Where a bin up to [`BIN_MAX`] begins and where the next one does, in seconds. They are the same for every
+/// distribution, so the counts of different runs can be added.
+pub fn edges(bin: u16) -> (f64, f64) {
+    (start_of(bin) as f64 * MICROSECOND, start_of(bin + 1) as f64 * MICROSECOND)
+}
+
+const fn bin_of(microseconds: u64) -> u16 {
+    let doublings = ((microseconds / BINS_A_DOUBLING as u64) | 1).ilog2();
+    doublings as u16 * BINS_A_DOUBLING + (microseconds >> doublings) as u16
+}
+
+fn start_of(bin: u16) -> u64 {
+    let doublings = (bin / BINS_A_DOUBLING).saturating_sub(1);
+    u64::from(bin - doublings * BINS_A_DOUBLING) << doublings
 }
 
 #[cfg(test)]
@@ -91,5 +134,34 @@ mod tests {
         );
         assert_eq!(drawn.len(), 400);
         assert!(drawn.is_sorted());
+    }
+
+    fn of(microseconds: &[u64]) -> Dispersion {
+        Distribution::from_iter(microseconds.iter().map(|us| SimDuration(us * 1000))).dispersion()
+    }
+
+    #[test]
+    fn mean_and_deviation_are_those_of_the_values_however_large() {
+        for base in [0, 400 * 86_400_000_000] {
+            let it = of(&[2, 4, 4, 4, 5, 5, 7, 9].map(|us| base + us));
+            assert_eq!((it.mean, it.deviation), ((base + 5) as f64 * 1e-6, 2e-6));
+        }
+        let two = of(&[1, 2]);
+        assert_eq!((two.mean, two.deviation), (1.5 * 1e-6, 0.5 * 1e-6));
+    }
+
+    #[test]
+    fn every_value_is_counted_in_the_bin_between_whose_edges_it_lies() {
+        let at_edges = (1..=BIN_MAX).flat_map(|bin| [start_of(bin) - 1, start_of(bin)]);
+        let values: Vec<u64> = at_edges.chain([u64::MAX / 1000]).collect();
+        let bins = of(&values).bins;
+        assert_eq!(bins.iter().map(|(_, count)| count).sum::<u64>(), values.len() as u64);
+        for (bin, count) in bins {
+            let (low, high) = (start_of(bin), start_of(bin + 1));
+            assert_eq!(values.iter().filter(|v| (low..high).contains(v)).count() as u64, count);
+            assert!(high - low <= (low / 16).max(1), "{low} to {high}");
+        }
+        let (low, high) = edges(of(&[1_000_000]).bins[0].0);
+        assert!((low - 0.983_04).abs() < 1e-9 && (high - 1.015_808).abs() < 1e-9, "{low} {high}");
     }
 }

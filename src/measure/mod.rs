@@ -25,8 +25,8 @@ pub use incident::{Incident, IncidentKind, PacketWords, mentions};
 pub use inquest::{Likelihood, NearRun, NonePasses, Parting};
 pub use picture::{Excerpt, LaneMarker, LaneTone, Letter, TimeLane};
 pub use result::{
-    Breach, By, ExpectationResult, Expected, Explanation, FaultSpan, Histogram, Measure,
-    NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
+    Breach, By, Dispersion, ExpectationResult, Expected, Explanation, FaultSpan, Histogram,
+    Measure, NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
 };
 pub use state::{StateHead, StateTable, StateTables};
 pub use watcher::{Caption, Counts, Heading, Rank, Readings, Watcher};

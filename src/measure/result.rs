@@ -196,6 +196,20 @@ pub struct Measure {
     pub p99: f64,
     /// Largest value.
     pub max: f64,
+    /// What else is known of a distribution; `None` for a plain number.
+    #[serde(skip)]
+    pub dispersion: Option<Box<Dispersion>>,
+}
+
+/// What can be put together from the distributions of many runs, as their percentiles cannot.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Dispersion {
+    /// The mean of the values.
+    pub mean: f64,
+    /// Their standard deviation: the squares are divided by their number, not by one less.
+    pub deviation: f64,
+    /// How many lie in each bin that has any, ascending; see [`edges`](super::distribution::edges).
+    pub bins: Vec<(u16, u64)>,
 }
 
 /// A value over time.

@@ -7,7 +7,7 @@
 use super::catalogue;
 use super::definition::Definition;
 use super::impact::Impact;
-use super::result::{FaultSpan, RunResult, Verdict};
+use super::result::{Dispersion, FaultSpan, Measure, RunResult, Verdict};
 use super::sampled::Sampled;
 use crate::base::SimDuration;
 use crate::protocols::protocols;
@@ -107,8 +107,15 @@ pub struct Row {
     pub impact: Option<Impact>,
 }
 
+impl Row {
+    /// Whether the program failed in it, so that nothing else is known of it.
+    pub fn panicked(&self) -> bool {
+        self.failures.iter().any(|(expectation, _)| expectation.is_none())
+    }
+}
+
 /// A measure of one run.
-#[derive(Copy, Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Figures {
     /// How many values.
     pub n: u64,
@@ -122,15 +129,18 @@ pub struct Figures {
     pub p99: f64,
     /// Largest value.
     pub max: f64,
+    /// What else is known of a distribution; `None` for a plain number.
+    pub dispersion: Option<Box<Dispersion>>,
 }
 
 impl Figures {
     /// One plain number.
     pub fn single(value: f64) -> Figures {
-        Figures { n: 1, min: value, p50: value, p90: value, p99: value, max: value }
+        let [min, p50, p90, p99, max] = [value; 5];
+        Figures { n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
-    /// Whether it is one plain number.
+    /// Whether it has one value only.
     pub fn is_single(&self) -> bool {
         self.n == 1 && self.min == self.max
     }
@@ -233,11 +243,11 @@ impl Sweep {
                         Verdict::Pass => {}
                     }
                 }
-                for m in result.measures.iter().filter(|m| m.n > 0) {
-                    let id = self.measure_id(&m.name, &m.unit);
-                    let (n, min, p50) = (m.n, m.min, m.p50);
-                    let figures = Figures { n, min, p50, p90: m.p90, p99: m.p99, max: m.max };
-                    row.figures.push((id, figures));
+                row.figures.reserve_exact(result.measures.len());
+                for m in result.measures.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
+                    let Measure { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
+                    let figures = Figures { n, min, p50, p90, p99, max, dispersion };
+                    row.figures.push((self.measure_id(&name, &unit), figures));
                 }
             }
         }
@@ -367,7 +377,7 @@ impl Sweep {
 
     /// Whether the program failed in a run.
     pub fn panicked(&self) -> bool {
-        self.rows.iter().any(|r| r.failures.iter().any(|(expectation, _)| expectation.is_none()))
+        self.rows.iter().any(Row::panicked)
     }
 
     /// How many of its runs are not there.
@@ -451,7 +461,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::measure::{ExpectationResult, Expected, Measure};
+    use crate::measure::{ExpectationResult, Expected};
 
     fn combination(value: &str) -> Combination {
         Combination {
@@ -483,6 +493,7 @@ pub(super) mod tests {
             p90: v,
             p99: v,
             max: v,
+            dispersion: None,
         };
         let (name, kind) = ("it holds".into(), Expected::Always);
         let expectations = vec![ExpectationResult { name, kind, verdict, detail, breach: None }];

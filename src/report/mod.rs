@@ -35,7 +35,6 @@ pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_js
 pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, render_all, write_all};
 pub use page::page;
-pub use parquet::measures_parquet;
 pub use perfetto::PerfettoWriter;
 pub use state::{state_json, state_text};
 pub use summary::{Extras, Style, hanging, text};

@@ -10,7 +10,7 @@
 
 use super::folder::{Folder, LIST, list, part_name};
 use super::sweep::run_files;
-use super::{Chart, charts, json_pretty, measures_parquet, page, timeline};
+use super::{Chart, charts, json_pretty, page, timeline};
 use crate::measure::RunResult;
 use crate::scenario::Plan;
 use std::fmt;
@@ -52,8 +52,8 @@ impl OutputError {
 
 /// Draws everything and writes it into `dir`, which is created if missing; returns the paths written.
 ///
-/// The folder gets `summary.json`, `report.html`, `timeline.txt`, `measures.parquet`, `run.json` and
-/// `series.csv` (what `winstorm chart` compares) and, for each chart, `charts/NAME.svg` and
+/// The folder gets `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/tables.md`,
+/// `rows.jsonl` (what `winstorm chart` compares) and, for each chart, `charts/NAME.svg` and
 /// `charts/NAME.png`. `wall_s` is how many seconds the run took.
 ///
 /// # Errors
@@ -77,7 +77,6 @@ pub fn render_all(
         ("report.html".to_string(), page(result, plan, &charts).into_bytes()),
         ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),
         ("timeline.txt".to_string(), timeline(result).into_bytes()),
-        ("measures.parquet".to_string(), measures_parquet(std::slice::from_ref(result))),
     ];
     files.extend(run_files(result));
     files.extend(charts.iter().flat_map(Chart::files));

@@ -1,153 +1,146 @@
-//! `measures.parquet`: one row for each measure of each run, for analysis in any table program; and
-//! `runs.parquet`: one row for each run of a sweep.
+//! A table as the bytes of a Parquet file, written row by row.
 //!
-//! Plain encoding, no compression, no dictionary: every reader reads it, and the same runs give the same
-//! bytes. Columns: `scenario, seed, digest, measure, unit, n, min, p50, p90, p99, max`; the digest is text of
-//! sixteen hex digits as in the JSON; a figure that was never measured is not a number (NaN).
+//! No compression, but dictionaries, in which what repeats from row to row takes no room. The same rows give
+//! the same bytes. A number that is not finite becomes null: readers disagree on what NaN is greater than.
 
-use super::sweep::{measure_cells, measure_columns, singles, verdict_of};
-use crate::measure::sweep::{Row, Sweep};
-use crate::measure::{Measure, RunResult};
-use parquet::basic::{Compression, Encoding, LogicalType, Repetition, Type as PhysicalType};
-use parquet::data_type::{ByteArray, ByteArrayType, DoubleType, Int64Type};
+use parquet::column::writer::ColumnWriter;
+use parquet::data_type::ByteArray;
+use parquet::errors::Result;
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
-use parquet::schema::types::Type;
 use std::sync::Arc;
 
-const SCHEMA: &str = "message measures {
-    required binary scenario (UTF8);
-    required int64 seed (INTEGER(64, false));
-    required binary digest (UTF8);
-    required binary measure (UTF8);
-    required binary unit (UTF8);
-    required int64 n (INTEGER(64, false));
-    required double min;
-    required double p50;
-    required double p90;
-    required double p99;
-    required double max;
-}";
+/// So many rows are held at a time before they are encoded, which bounds the memory of a table of any length.
+const GROUP_ROWS: usize = 1 << 16;
+/// Why writing cannot fail.
+const SOUND: &str = "writing to memory, with cells that match the schema";
 
-/// The table as the bytes of a Parquet file.
-pub fn measures_parquet(runs: &[RunResult]) -> Vec<u8> {
-    let schema = Arc::new(parse_message_type(SCHEMA).expect("a schema"));
-    write_columns(schema, columns(runs))
-        .expect("writing to memory, with columns that match the schema")
+/// What a row has in a column.
+#[derive(Copy, Clone)]
+pub(super) enum ParquetCell<'a> {
+    Null,
+    Text(&'a str),
+    /// Kept in 64 bits as they are; whether the highest is a sign, the schema says.
+    Integer(u64),
+    Double(f64),
+    Float(f32),
+    /// Of an optional list of groups with these three fields; an empty one is null.
+    Bins(&'a [(f64, f64, u64)]),
 }
 
-enum Column {
-    Text(Vec<ByteArray>),
-    Integer(Vec<i64>),
-    Float(Vec<f64>),
-    /// Those that are there, and for each row 1 if it has one.
-    Perhaps(Vec<f64>, Vec<i16>),
+/// A table that is being written.
+pub(super) struct ParquetTable {
+    file: SerializedFileWriter<Vec<u8>>,
+    columns: Vec<ParquetColumn>,
+    rows: usize,
 }
 
-fn columns(runs: &[RunResult]) -> Vec<Column> {
-    let rows: Vec<(&RunResult, &Measure)> =
-        runs.iter().flat_map(|run| run.measures.iter().map(move |m| (run, m))).collect();
-    let text = |f: &dyn Fn(&RunResult, &Measure) -> String| {
-        Column::Text(rows.iter().map(|(r, m)| ByteArray::from(f(r, m).into_bytes())).collect())
-    };
-    let integer = |f: &dyn Fn(&RunResult, &Measure) -> u64| {
-        // An unsigned column keeps its 64 bits in a signed one, as the format says.
-        Column::Integer(rows.iter().map(|(r, m)| f(r, m).cast_signed()).collect())
-    };
-    let float =
-        |f: &dyn Fn(&Measure) -> f64| Column::Float(rows.iter().map(|(_, m)| f(m)).collect());
-    vec![
-        text(&|r, _| r.scenario.clone()),
-        integer(&|r, _| r.seed),
-        text(&|r, _| format!("{:016x}", r.digest)),
-        text(&|_, m| m.name.clone()),
-        text(&|_, m| m.unit.clone()),
-        integer(&|_, m| m.n),
-        float(&|m| m.min),
-        float(&|m| m.p50),
-        float(&|m| m.p90),
-        float(&|m| m.p99),
-        float(&|m| m.max),
-    ]
+/// The values of a column, in the list of their type, and the format's two levels for each place.
+#[derive(Default)]
+struct ParquetColumn {
+    texts: Vec<ByteArray>,
+    integers: Vec<i64>,
+    doubles: Vec<f64>,
+    floats: Vec<f32>,
+    /// The level of definition that a value has which is there.
+    present: i16,
+    defined: Vec<i16>,
+    repeated: Vec<i16>,
 }
 
-/// The runs of a sweep, one row each, with the columns of `runs.csv` but for what failed in words: a figure
-/// that a run did not measure is null.
-pub fn runs_parquet(sweep: &Sweep) -> Vec<u8> {
-    write_runs(sweep).expect("writing to memory, with columns that match the schema")
-}
-
-fn write_runs(sweep: &Sweep) -> parquet::errors::Result<Vec<u8>> {
-    let mut fields = Vec::new();
-    let mut columns = Vec::new();
-    let rows = &sweep.rows;
-    let mut add = |name: &str, column: Column| -> parquet::errors::Result<()> {
-        let (physical, repetition) = match &column {
-            Column::Text(_) => (PhysicalType::BYTE_ARRAY, Repetition::REQUIRED),
-            Column::Integer(_) => (PhysicalType::INT64, Repetition::REQUIRED),
-            Column::Float(_) => (PhysicalType::DOUBLE, Repetition::REQUIRED),
-            Column::Perhaps(..) => (PhysicalType::DOUBLE, Repetition::OPTIONAL),
-        };
-        let logical = match physical {
-            PhysicalType::BYTE_ARRAY => Some(LogicalType::String),
-            PhysicalType::INT64 => Some(LogicalType::integer(64, false)),
-            _ => None,
-        };
-        let field = Type::primitive_type_builder(name, physical)
-            .with_repetition(repetition)
-            .with_logical_type(logical)
-            .build()?;
-        fields.push(Arc::new(field));
-        columns.push(column);
-        Ok(())
-    };
-    let text = |f: &dyn Fn(&Row) -> String| {
-        Column::Text(rows.iter().map(|r| ByteArray::from(f(r).into_bytes())).collect())
-    };
-    let integer = |f: &dyn Fn(&Row) -> u64| {
-        Column::Integer(rows.iter().map(|r| f(r).cast_signed()).collect())
-    };
-    add("combination", integer(&|r| u64::from(r.combination) + 1))?;
-    for (i, axis) in sweep.axes.iter().enumerate() {
-        let value = |r: &Row| sweep.combinations[r.combination as usize].values[i].clone();
-        add(&format!("vary.{axis}"), text(&value))?;
+impl ParquetTable {
+    /// `fields` are in the language of Parquet's schemas.
+    pub fn new(fields: &str) -> ParquetTable {
+        let schema =
+            parse_message_type(&format!("message table {{ {fields} }}")).expect("a schema");
+        let properties = WriterProperties::builder()
+            .set_statistics_enabled(EnabledStatistics::None)
+            .set_created_by("winstorm".to_string())
+            .build();
+        let file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties))
+            .expect(SOUND);
+        let levels = file.schema_descr().columns().iter().map(|column| column.max_def_level());
+        let columns = levels.map(|present| ParquetColumn { present, ..Default::default() });
+        ParquetTable { columns: columns.collect(), file, rows: 0 }
     }
-    add("seed", integer(&|r| r.seed))?;
-    add("verdict", text(&|r| verdict_of(r).to_string()))?;
-    add("digest", text(&|r| format!("{:016x}", r.digest)))?;
-    add("events", integer(&|r| r.events))?;
-    let singles = singles(sweep);
-    let cells: Vec<Vec<Option<f64>>> = rows.iter().map(|r| measure_cells(r, &singles)).collect();
-    for (i, name) in measure_columns(sweep).iter().enumerate() {
-        let values = cells.iter().filter_map(|row| row[i]).collect();
-        let levels = cells.iter().map(|row| i16::from(row[i].is_some())).collect();
-        add(name, Column::Perhaps(values, levels))?;
+
+    /// Adds a row.
+    pub fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
+        let mut columns = self.columns.iter_mut();
+        let mut next = || columns.next().expect(SOUND);
+        for cell in cells {
+            let ParquetCell::Bins(bins) = cell else {
+                next().add(cell, false);
+                continue;
+            };
+            let (lows, highs, counts) = (next(), next(), next());
+            for (i, &(low, high, count)) in bins.iter().enumerate() {
+                lows.add(ParquetCell::Double(low), i > 0);
+                highs.add(ParquetCell::Double(high), i > 0);
+                counts.add(ParquetCell::Integer(count), i > 0);
+            }
+            for column in [lows, highs, counts].into_iter().filter(|_| bins.is_empty()) {
+                column.add(ParquetCell::Null, false);
+            }
+        }
+        self.rows += 1;
+        if self.rows == GROUP_ROWS {
+            self.encode().expect(SOUND);
+        }
     }
-    let schema = Type::group_type_builder("runs").with_fields(fields).build()?;
-    write_columns(Arc::new(schema), columns)
+
+    /// The file.
+    pub fn finish(mut self) -> Vec<u8> {
+        if self.rows > 0 {
+            self.encode().expect(SOUND);
+        }
+        self.file.into_inner().expect(SOUND)
+    }
+
+    fn encode(&mut self) -> Result<()> {
+        let mut group = self.file.next_row_group()?;
+        for column in &mut self.columns {
+            let empty = ParquetColumn { present: column.present, ..Default::default() };
+            let it = std::mem::replace(column, empty);
+            let (defined, repeated) = (Some(&it.defined[..]), Some(&it.repeated[..]));
+            let mut writer = group.next_column()?.expect(SOUND);
+            match writer.untyped() {
+                ColumnWriter::ByteArrayColumnWriter(w) => {
+                    w.write_batch(&it.texts, defined, repeated)
+                }
+                ColumnWriter::Int64ColumnWriter(w) => {
+                    w.write_batch(&it.integers, defined, repeated)
+                }
+                ColumnWriter::DoubleColumnWriter(w) => {
+                    w.write_batch(&it.doubles, defined, repeated)
+                }
+                ColumnWriter::FloatColumnWriter(w) => w.write_batch(&it.floats, defined, repeated),
+                _ => unreachable!("no cell has another type"),
+            }?;
+            writer.close()?;
+        }
+        self.rows = 0;
+        group.close().map(drop)
+    }
 }
 
-fn write_columns(schema: Arc<Type>, columns: Vec<Column>) -> parquet::errors::Result<Vec<u8>> {
-    let properties = WriterProperties::builder()
-        .set_compression(Compression::UNCOMPRESSED)
-        .set_encoding(Encoding::PLAIN)
-        .set_dictionary_enabled(false)
-        .set_statistics_enabled(EnabledStatistics::None)
-        .set_created_by("winstorm".to_string())
-        .build();
-    let mut file = SerializedFileWriter::new(Vec::new(), schema, Arc::new(properties))?;
-    let mut group = file.next_row_group()?;
-    for column in &columns {
-        let mut writer = group.next_column()?.expect("as many columns as the schema has");
-        match column {
-            Column::Text(v) => writer.typed::<ByteArrayType>().write_batch(v, None, None),
-            Column::Integer(v) => writer.typed::<Int64Type>().write_batch(v, None, None),
-            Column::Float(v) => writer.typed::<DoubleType>().write_batch(v, None, None),
-            Column::Perhaps(v, has) => writer.typed::<DoubleType>().write_batch(v, Some(has), None),
-        }?;
-        writer.close()?;
+impl ParquetColumn {
+    /// `goes_on` if it belongs to the list of the cell before.
+    fn add(&mut self, cell: ParquetCell<'_>, goes_on: bool) {
+        let mut level = self.present;
+        match cell {
+            ParquetCell::Text(text) => {
+                // Most texts are those of the row before, and share their bytes.
+                let before = self.texts.last().filter(|last| last.data() == text.as_bytes());
+                self.texts.push(before.cloned().unwrap_or_else(|| text.into()));
+            }
+            ParquetCell::Integer(value) => self.integers.push(value.cast_signed()),
+            ParquetCell::Double(value) if value.is_finite() => self.doubles.push(value),
+            ParquetCell::Float(value) if value.is_finite() => self.floats.push(value),
+            _ => level = 0,
+        }
+        self.defined.push(level);
+        self.repeated.push(i16::from(goes_on));
     }
-    group.close()?;
-    file.into_inner()
 }

@@ -315,6 +315,27 @@ pub fn size(text: &str) -> Parsed<u64> {
     }
 }
 
+/// Any of the values above, or a range of them, as both its ends in the unit that measures of its kind have.
+/// For tables only: nothing in a run is decided by it.
+pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
+    let one = |text: &str| {
+        let share = |odds: Odds| f64::from(odds.numerator) * 100.0 / f64::from(odds.denominator);
+        let kinds = [
+            (text.parse().ok().filter(|number: &f64| number.is_finite()), "1"),
+            (signed(text).ok().map(|ns| ns as f64 / 1e9), "s"),
+            (time(text).ok().map(SimTime::as_secs_f64), "s"),
+            (odds(text).ok().map(share), "%"),
+            (bandwidth(text).ok().map(|bits| bits as f64), "bit/s"),
+            (size(text).ok().map(|bytes| bytes as f64), "bytes"),
+            (drift_range(text).ok().map(|(ppb, _)| ppb as f64 / 1e3), "ppm"),
+        ];
+        kinds.into_iter().find_map(|(number, unit)| Some((number?, unit)))
+    };
+    let (low, high) = text.split_once("..").unwrap_or((text, text));
+    let ((low, unit), (high, other)) = (one(low.trim())?, one(high.trim())?);
+    (unit == other).then_some((low, high, unit))
+}
+
 /// `10.1.0.7`.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
     text.trim().parse().or_else(|_| unfit(format!("`{text}` is no IPv4 address")))

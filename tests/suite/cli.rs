@@ -417,8 +417,9 @@ fn the_output_folder_gets_well_formed_files() {
     for (name, bytes) in &files {
         let as_text = || std::str::from_utf8(bytes).unwrap_or_else(|e| panic!("{name}: {e}"));
         match name.rsplit('.').next().expect("an ending") {
-            "json" if name == "run.json" => {
-                let about: Value = serde_json::from_slice(bytes).expect("JSON");
+            "jsonl" if name == "rows.jsonl" => {
+                let head = as_text().lines().next().expect("what was run");
+                let about: Value = serde_json::from_str(head).expect("JSON");
                 assert_eq!(about["scenario"], printed["scenario"]);
             }
             "json" if name == "trace.perfetto.json" => {
@@ -429,7 +430,6 @@ fn the_output_folder_gets_well_formed_files() {
                 assert_eq!(summary["digest"], printed["digest"]);
                 assert_eq!(summary["measures"], printed["measures"]);
             }
-            "csv" => assert!(as_text().starts_with("combination,seed,chart,"), "{name}"),
             "jsonl" => {
                 let lines: Vec<Value> = as_text()
                     .lines()

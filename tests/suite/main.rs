@@ -77,6 +77,7 @@ mod store_files;
 mod stories;
 mod swarms;
 mod sweep;
+mod tables;
 mod takeover;
 mod telling;
 mod tidy;

@@ -2,8 +2,6 @@
 
 mod sample;
 
-use parquet::file::reader::{FileReader, SerializedFileReader};
-use parquet::record::RowAccessor;
 use std::io::Write;
 use std::path::Path;
 use winstorm::base::SimDuration;
@@ -192,25 +190,6 @@ fn odd_runs_are_drawn_without_panics() {
 }
 
 #[test]
-fn measures_are_read_back_from_parquet() {
-    let run = sample::failover();
-    let bytes = report::measures_parquet(std::slice::from_ref(&run));
-    let dir = tempfile::tempdir().expect("a folder");
-    let path = dir.path().join("measures.parquet");
-    std::fs::write(&path, bytes).expect("written");
-    let reader = SerializedFileReader::try_from(path.as_path()).expect("a Parquet file");
-    let rows: Vec<_> =
-        reader.get_row_iter(None).expect("rows").map(|r| r.expect("a row")).collect();
-    assert_eq!(rows.len(), run.measures.len());
-    assert_eq!(rows[3].get_string(0).expect("text"), &run.scenario);
-    assert_eq!(rows[3].get_ulong(1).expect("a seed"), 1);
-    assert_eq!(rows[3].get_string(2).expect("text"), "001a2b3c4d5e6f70");
-    assert_eq!(rows[3].get_string(3).expect("text"), "lookup.time");
-    assert_eq!(rows[3].get_ulong(5).expect("a count"), 48_211);
-    assert_eq!(rows[3].get_double(9).expect("a figure"), 1512.0);
-}
-
-#[test]
 fn the_page_is_one_file_with_everything_in_it() {
     let run = sample::failover();
     let page = report::page(&run, None, &report::charts(&run));
@@ -251,17 +230,20 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
         names_in(&out),
         [
             "charts",
+            "expectations.parquet",
             "files.txt",
             "measures.parquet",
             "report.html",
-            "run.json",
-            "series.csv",
+            "rows.jsonl",
+            "runs.parquet",
+            "series.parquet",
             "summary.json",
-            "timeline.txt"
+            "timeline.txt",
+            "varied.parquet",
         ]
     );
     assert_eq!(
-        names_in(&out.join("charts")).len() + 6,
+        names_in(&out.join("charts")).len() + 9,
         paths.len(),
         "the list itself is not named"
     );

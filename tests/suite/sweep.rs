@@ -232,7 +232,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
     let arguments = ["sweep", text(&path), "--seeds", "3..8", "--out", text(&out), "--jobs", "2"];
     let said = stdout(&expect_code(1, &arguments));
     assert!(said.starts_with("FAIL  a small outage\n"), "{said}");
-    for word in ["one", "two", "winstorm run", "runs.csv"] {
+    for word in ["one", "two", "winstorm run", "report.html"] {
         assert!(said.contains(word), "{word} is missing:\n{said}");
     }
     assert!(said.lines().all(|line| line.chars().count() <= 110), "{said}");
@@ -244,7 +244,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
         "runs.csv",
         "runs.parquet",
         "failures.csv",
-        "series.csv",
+        "series.parquet",
         "charts/resolution-all-sites-prompt.svg",
         "charts/resolution-all-sites-prompt.png",
         "charts/lookup-count.svg",
@@ -278,10 +278,6 @@ fn the_folder_holds_tables_a_page_and_charts() {
     let expected: Vec<String> = (3..=8).chain(3..=8).map(|seed: u64| seed.to_string()).collect();
     assert_eq!(column(&runs, "seed"), expected, "combination by combination, seed by seed");
     assert_eq!(column(&runs, "vary.design")[5..7], ["one", "two"]);
-    use parquet::file::reader::{FileReader, SerializedFileReader};
-    let table = fs::File::open(out.join("runs.parquet")).expect("a table");
-    let reader = SerializedFileReader::new(table).expect("a Parquet file");
-    assert_eq!(reader.metadata().file_metadata().num_rows(), 12);
 }
 
 #[test]
@@ -367,7 +363,7 @@ fn folders_of_sweeps_and_runs_are_compared() {
     expect_code(0, &["chart", text(&both), "--out", text(&out("again"))]);
     assert_same_files(&both, &out("again"));
     let said = stderr(&expect_code(2, &["chart", text(folder.path()), "--out", text(&both)]));
-    assert!(said.contains("is no folder of a sweep or run: summary.json"), "{said}");
+    assert!(said.contains("is no folder of a sweep or run: rows.jsonl"), "{said}");
 }
 
 #[test]
@@ -456,7 +452,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
     }
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(&read).expect("the sweep");
-    let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "series.csv"];
+    let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
     let extras = Extras { files: files.map(PathBuf::from).to_vec(), ..Extras::default() };
     for width in [60, 80, 100] {
         let said = sweep_text(&swept, &extras, Style { colour: false, width });

@@ -1,5 +1,5 @@
-//! `summary.json` of a sweep: what it was, how it came out, and figures over the seeds. What is read back
-//! from it ([`SweepHeader`]) is a part of it; times are whole nanoseconds there, which survive any reader.
+//! `summary.json` of a sweep: what it was, how it came out, and figures over the seeds. Its beginning
+//! ([`SweepHeader`]) heads the rows too; times are whole nanoseconds there, which survive any reader.
 
 use super::again;
 use super::reach::{Reached, reached};

@@ -1,14 +1,14 @@
 //! What people read of a sweep: tables, one page, charts, and the text on the terminal.
 //!
-//! Everything is a function of [`crate::measure::sweep::Sweep`] alone, and `summary.json`, `runs.csv`,
-//! `failures.csv` and `series.csv` hold all of it: what is read back from them gives the same files again,
-//! byte for byte.
+//! Everything is a function of [`crate::measure::sweep::Sweep`] alone, and `rows.jsonl` holds all of it: what
+//! is read back from there gives the same files again, byte for byte.
 
 mod charts;
 mod compare;
 mod contrasts;
 mod csv;
 mod json;
+mod long;
 mod losses;
 mod page;
 mod reach;
@@ -22,16 +22,16 @@ pub use compare::compare_sweeps;
 pub use csv::row as csv_row;
 pub use json::sweep_json;
 pub(super) use rows::unfinished;
-pub use rows::{RowWriter, take_rows};
-pub use tables::{ReadError, read_sweep};
-pub(super) use tables::{measure_cells, measure_columns, run_files, singles, verdict_of};
+pub use rows::{ReadError, RowWriter, read_sweep, take_rows};
 pub use text::sweep_text;
 
 use super::Chart;
 use super::command::{command, failure_option, run_command};
 use super::format::{grouped, so_many};
 use crate::measure::failures::FailureGroup;
-use crate::measure::sweep::Sweep;
+use crate::measure::sampled::sample;
+use crate::measure::sweep::{Combination, Faults, Finished, Sweep, VERSION, distinct};
+use crate::measure::{ExpectationResult, RunResult};
 
 /// The files of a sweep as names relative to its folder, and their bytes. `chosen` are the measures that
 /// get a chart: names, or beginnings of names that end in `*`; those that matter most if there are none.
@@ -47,12 +47,46 @@ pub fn sweep_files(
         ("summary.json".to_string(), json::pretty(sweep).into_bytes()),
         ("runs.csv".to_string(), tables::runs_csv(sweep).into_bytes()),
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
-        ("series.csv".to_string(), tables::series_csv(sweep).into_bytes()),
-        ("runs.parquet".to_string(), super::parquet::runs_parquet(sweep)),
     ];
-    files.extend(tables::impact_files(sweep));
+    files.extend(tables_of(sweep));
     files.extend(charts.iter().flat_map(Chart::files));
     files
+}
+
+/// The tables of a run, which are those of a sweep.
+pub(super) fn run_files(result: &RunResult) -> Vec<(String, Vec<u8>)> {
+    tables_of(&whole_run(result))
+}
+
+/// The files that runs and sweeps have alike.
+fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
+    let mut files = long::long_tables(sweep);
+    files.push((rows::ROWS.to_string(), rows::all_rows(sweep).into_bytes()));
+    files.extend(tables::impact_csv(sweep).map(|table| ("impact.csv".into(), table.into_bytes())));
+    files
+}
+
+/// A run as the sweep of its seed.
+fn whole_run(result: &RunResult) -> Sweep {
+    let combination = Combination {
+        scenario: result.scenario.clone(),
+        plan: None,
+        version: VERSION.to_string(),
+        values: Vec::new(),
+        overrides: result.overrides.clone(),
+        changes: Vec::new(),
+        duration: result.sim_time,
+        faults: Faults::Unknown,
+    };
+    let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
+    let expectations = distinct(titles.iter().map(String::as_str));
+    let seeds = result.seed..=result.seed;
+    let title = result.title.clone();
+    let mut sweep = Sweep::new(title, seeds, Vec::new(), vec![combination], expectations);
+    let lines = sample(&result.series, &result.faults, result.sim_time);
+    sweep.add(0, result.seed, Finished::Result(Box::new(result.clone()), lines));
+    sweep.finish();
+    sweep
 }
 
 /// What an incomplete sweep lacks.

@@ -43,9 +43,9 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     reach(&mut page, sweep);
     failed_runs(&mut page, sweep);
     page.markup(
-        "<h2>The files</h2>\n<p><code>runs.csv</code> and <code>runs.parquet</code> have a row for each run, \
-         <code>failures.csv</code> a row for each expectation that failed or was not judged in a run, \
-         <code>series.csv</code> values over time of the first seeds, <code>summary.json</code> what stands \
+        "<h2>The files</h2>\n<p><code>runs.csv</code> has a row for each run, <code>failures.csv</code> a row \
+         for each expectation that failed or was not judged in a run, the <code>.parquet</code> files have \
+         measures, verdicts and values over time for analysis, <code>summary.json</code> what stands \
          here.</p>",
 );
     page.end()

@@ -1,19 +1,31 @@
 //! The rows of a sweep as they come, a line of JSON each, so that whatever ends the program leaves what is
-//! done.
+//! done; and all of them in [`ROWS`] at its end, which is what `winstorm chart` reads.
 //!
 //! The first line says what the sweep is; rows of another one are never taken for its own. Measures are
 //! numbered in the order in which the lines first name them.
 
 use super::json::{KeptFault, SweepHeader};
-use super::tables::{packed, unpacked};
+use crate::measure::distribution::BIN_MAX;
 use crate::measure::impact::Impact;
-use crate::measure::sampled::Sampled;
+use crate::measure::sampled::{CELLS, Sampled};
 use crate::measure::sweep::{Figures, Row, Sweep};
-use crate::measure::{FaultSpan, Verdict};
+use crate::measure::{Dispersion, FaultSpan, Verdict};
 use crate::report::command::sweep_command;
 use crate::report::json::compact;
 use serde::{Deserialize, Serialize};
+use std::fmt::Write;
 use std::path::Path;
+
+/// The file that holds all of a finished sweep or run.
+pub(super) const ROWS: &str = "rows.jsonl";
+
+/// Why a folder holds no sweep.
+#[derive(Debug, thiserror::Error)]
+#[error("{ROWS}: {0}")]
+pub struct ReadError(String);
+
+/// Number of the measure; values; smallest, median, 90th and 99th percentile, largest; and the rest.
+type KeptDistribution = (u32, u64, [f64; 5], Option<Box<Dispersion>>);
 
 #[derive(Serialize, Deserialize)]
 struct RowJson {
@@ -29,10 +41,12 @@ struct RowJson {
     failures: Vec<(Option<u32>, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     open: Vec<(u32, String)>,
-    /// Number of the measure; values; smallest, median, 90th and 99th percentile, largest.
-    figures: Vec<(u32, u64, [f64; 5])>,
+    /// Number of the measure, and its value.
+    numbers: Vec<(u32, f64)>,
+    distributions: Vec<KeptDistribution>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<KeptFault>,
-    /// Chart, line, unit, from when until when in seconds, and values.
+    /// Chart, line, unit, from when until when in seconds, and values as [`packed`] writes them.
     series: Vec<(String, String, String, f64, f64, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
@@ -55,28 +69,41 @@ impl RowWriter {
         let Some(row) = sweep.rows.last() else { return String::new() };
         let measures = sweep.measures[self.measures..].to_vec();
         self.measures = sweep.measures.len();
-        let figures = |(id, f): &(u32, Figures)| (*id, f.n, [f.min, f.p50, f.p90, f.p99, f.max]);
-        let series = |s: &Sampled| {
-            let named = (s.chart.clone(), s.line.clone(), s.unit.clone());
-            (named.0, named.1, named.2, s.from, s.until, packed(&s.values))
-        };
-        let line = RowJson {
-            combination: row.combination,
-            seed: row.seed,
-            verdict: row.verdict,
-            digest: format!("{:016x}", row.digest),
-            events: row.events,
-            measures,
-            judged: row.judged.clone(),
-            failures: row.failures.clone(),
-            open: row.open.clone(),
-            impact: row.impact.clone(),
-            figures: row.figures.iter().map(figures).collect(),
-            faults: faults.iter().map(KeptFault::of).collect(),
-            series: row.lines.iter().map(series).collect(),
-        };
-        compact(&line) + "\n"
+        line(row, measures, faults)
     }
+}
+
+/// [`ROWS`]. Measures and faults stand in its first line.
+pub(super) fn all_rows(sweep: &Sweep) -> String {
+    let lines = sweep.rows.iter().map(|row| line(row, Vec::new(), &[]));
+    lines.fold(RowWriter::head(sweep), |all, line| all + &line)
+}
+
+/// Reads a sweep from its folder, or the run that is there; `read` gives the text of a file in it.
+///
+/// # Errors
+/// Its rows are missing, or are not what they should be.
+pub fn read_sweep(
+    read: &dyn Fn(&'static str) -> Result<String, String>,
+) -> Result<Sweep, ReadError> {
+    let text = read(ROWS).map_err(ReadError)?;
+    let mut lines = text.lines();
+    let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
+        .map_err(|e| ReadError(format!("it does not say what was run: {e}")))?;
+    let (measures, mut sweep) = (header.units.clone(), header.sweep());
+    if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
+        return Err(ReadError("not one value an axis".to_string()));
+    }
+    let row = |(number, line): (u64, &str)| {
+        let (row, ..) = read_row(line, &sweep, measures.len())
+            .filter(|(_, named, _)| named.is_empty())
+            .ok_or_else(|| ReadError(format!("line {number} is no run")))?;
+        Ok(row)
+    };
+    let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
+    sweep.append(measures, rows, 0);
+    sweep.finish();
+    Ok(sweep)
 }
 
 /// Takes the rows of an unfinished sweep into one that begins as `head` says. A last line that was cut off is
@@ -93,11 +120,8 @@ pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Re
     }
     let (mut measures, mut rows) = (Vec::new(), Vec::new());
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
-        let Some((row, named, faults)) = read(line, sweep) else { break };
+        let Some((row, named, faults)) = read_row(line, sweep, measures.len()) else { break };
         measures.extend(named);
-        if row.figures.iter().any(|(id, _)| *id as usize >= measures.len()) {
-            break;
-        }
         sweep.combinations[row.combination as usize].faults.add(&faults);
         rows.push(row);
     }
@@ -117,9 +141,43 @@ pub fn unfinished(first: &str, folder: &Path) -> String {
     format!("it holds a sweep that is not finished; {how}, or remove the folder")
 }
 
+fn line(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
+    let (mut numbers, mut distributions) = (Vec::new(), Vec::new());
+    for (id, f) in &row.figures {
+        if *f == Figures::single(f.max) {
+            numbers.push((*id, f.max));
+        } else {
+            let figures = [f.min, f.p50, f.p90, f.p99, f.max];
+            distributions.push((*id, f.n, figures, f.dispersion.clone()));
+        }
+    }
+    let series = |s: &Sampled| {
+        let named = (s.chart.clone(), s.line.clone(), s.unit.clone());
+        (named.0, named.1, named.2, s.from, s.until, packed(&s.values))
+    };
+    let line = RowJson {
+        combination: row.combination,
+        seed: row.seed,
+        verdict: row.verdict,
+        digest: format!("{:016x}", row.digest),
+        events: row.events,
+        measures,
+        judged: row.judged.clone(),
+        failures: row.failures.clone(),
+        open: row.open.clone(),
+        impact: row.impact.clone(),
+        numbers,
+        distributions,
+        faults: faults.iter().map(KeptFault::of).collect(),
+        series: row.lines.iter().map(series).collect(),
+    };
+    compact(&line) + "\n"
+}
+
 type ReadRow = (Row, Vec<(String, String)>, Vec<FaultSpan>);
 
-fn read(line: &str, sweep: &Sweep) -> Option<ReadRow> {
+/// `named` is how many measures the lines before have named.
+fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
     let open = line.open.iter().map(|(id, _)| *id);
@@ -128,10 +186,18 @@ fn read(line: &str, sweep: &Sweep) -> Option<ReadRow> {
     if !known || !all.chain(open).all(expected) {
         return None;
     }
-    let figures = line
-        .figures
-        .into_iter()
-        .map(|(id, n, [min, p50, p90, p99, max])| (id, Figures { n, min, p50, p90, p99, max }));
+    let numbers = line.numbers.into_iter().map(|(id, value)| (id, Figures::single(value)));
+    let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): KeptDistribution| {
+        (id, Figures { n, min, p50, p90, p99, max, dispersion })
+    };
+    let figures = Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
+    let is_sound = |(id, figures): &(u32, Figures)| {
+        let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
+        (*id as usize) < named + line.measures.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)
+    };
+    if !figures.iter().all(is_sound) {
+        return None;
+    }
     let series = line.series.into_iter().map(|(chart, line, unit, from, until, values)| {
         Some(Sampled { chart, line, unit, from, until, values: unpacked(&values)? })
     });
@@ -145,8 +211,56 @@ fn read(line: &str, sweep: &Sweep) -> Option<ReadRow> {
         failures: line.failures,
         open: line.open,
         impact: line.impact,
-        figures: figures.collect(),
+        figures,
         lines: series.collect::<Option<_>>()?,
     };
     Some((row, line.measures, line.faults.into_iter().map(KeptFault::span).collect()))
+}
+
+/// Values parted by spaces; `v*n` is n times v, `-` is no value.
+fn packed(values: &[f32]) -> String {
+    let mut out = String::new();
+    for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {
+        if !out.is_empty() {
+            out.push(' ');
+        }
+        let _ = match same[0].is_finite() {
+            true => write!(out, "{}", same[0]),
+            false => write!(out, "-"),
+        };
+        if same.len() > 1 {
+            let _ = write!(out, "*{}", same.len());
+        }
+    }
+    out
+}
+
+fn unpacked(text: &str) -> Option<Vec<f32>> {
+    let mut values = Vec::new();
+    for part in text.split(' ') {
+        let (value, times) = part.split_once('*').unwrap_or((part, "1"));
+        let value = if value == "-" { f32::NAN } else { value.parse().ok()? };
+        let times: usize = times.parse().ok()?;
+        if times > CELLS + 1 {
+            return None;
+        }
+        values.extend(std::iter::repeat_n(value, times));
+    }
+    (values.len() == CELLS + 1).then_some(values)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_packed_without_loss() {
+        let mut values = vec![f32::NAN; 5];
+        values.resize(CELLS, 99.7);
+        values.push(0.1);
+        assert_eq!(packed(&values), "-*5 99.7*235 0.1");
+        let back = unpacked(&packed(&values)).unwrap();
+        assert!(back.iter().zip(&values).all(|(a, b)| a.to_bits() == b.to_bits()));
+        assert!(unpacked("1*99999999999").is_none() && unpacked("").is_none());
+    }
 }

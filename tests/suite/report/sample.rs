@@ -87,6 +87,7 @@ fn measures() -> Vec<Measure> {
         p90: v,
         p99: v,
         max: v,
+        dispersion: None,
     };
     let many = |name: &str, unit: &str, n, [min, p50, p90, p99, max]: [f64; 5]| Measure {
         name: name.into(),
@@ -97,6 +98,7 @@ fn measures() -> Vec<Measure> {
         p90,
         p99,
         max,
+        dispersion: None,
     };
     vec![
         one("lookup.success", "%", 99.987),

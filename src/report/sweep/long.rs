@@ -1,0 +1,181 @@
+//! The long tables of `docs/tables.md`, for DuckDB, polars and their like.
+//!
+//! Their columns depend on nothing, and each table is written even without a row: the files of any runs,
+//! sweeps and parts can be read as one. Every row names its run, so that parts have no row in common. Counts
+//! are signed, since people subtract them; only a seed needs all 64 bits.
+
+use super::tables::{failed_in, verdict_of};
+use crate::measure::Verdict;
+use crate::measure::distribution::edges;
+use crate::measure::sweep::{Row, Sweep};
+use crate::report::parquet::ParquetCell::{self, Bins, Double, Float, Integer, Null, Text};
+use crate::report::parquet::ParquetTable;
+use crate::report::summary::verdict_key;
+use crate::scenario::values::quantity;
+
+/// The columns that every table begins with.
+const RUN: &str = "
+    required binary scenario (STRING);
+    required int64 combination;
+    required binary setting (STRING);
+    required int64 seed (INTEGER(64, false));";
+
+/// Takes the further cells of a row.
+type AddRow<'a> = &'a mut dyn FnMut(&[ParquetCell<'_>]);
+
+/// A table.
+struct LongTable {
+    file: &'static str,
+    /// The columns after [`RUN`].
+    columns: &'static str,
+    /// Adds the rows of a run.
+    rows: fn(&Sweep, &Row, AddRow<'_>),
+}
+
+const TABLES: [LongTable; 5] = [
+    LongTable {
+        file: "measures.parquet",
+        columns: "
+            required binary measure (STRING);
+            required binary unit (STRING);
+            required int64 n;
+            optional double mean;
+            optional double deviation;
+            optional double min;
+            optional double p50;
+            optional double p90;
+            optional double p99;
+            optional double max;
+            optional group histogram (LIST) {
+                repeated group list {
+                    required group element {
+                        required double low;
+                        required double high;
+                        required int64 count;
+                    }
+                }
+            }",
+        rows: measures,
+    },
+    LongTable {
+        file: "runs.parquet",
+        columns: "
+            required binary verdict (STRING);
+            optional binary failed (STRING);
+            optional binary digest (STRING);
+            optional int64 events;
+            required double duration;
+            required binary version (STRING);",
+        rows: runs,
+    },
+    LongTable {
+        file: "expectations.parquet",
+        columns: "
+            required binary expectation (STRING);
+            required binary verdict (STRING);
+            optional binary detail (STRING);",
+        rows: expectations,
+    },
+    LongTable {
+        file: "varied.parquet",
+        columns: "
+            required binary axis (STRING);
+            required binary value (STRING);
+            optional double number;
+            optional double number_max;
+            optional binary unit (STRING);",
+        rows: varied,
+    },
+    LongTable {
+        file: "series.parquet",
+        columns: "
+            required binary chart (STRING);
+            required binary line (STRING);
+            required binary unit (STRING);
+            required binary span (STRING);
+            required double time;
+            optional float value;",
+        rows: series,
+    },
+];
+
+/// The names and bytes of the files.
+pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
+    let write = |long: &LongTable| {
+        let mut table = ParquetTable::new(&[RUN, long.columns].concat());
+        for row in &sweep.rows {
+            let combination = &sweep.combinations[row.combination as usize];
+            let (number, setting) = (row.combination + 1, combination.overrides.join("; "));
+            let scenario = Text(&combination.scenario);
+            let run = [scenario, Integer(number.into()), Text(&setting), Integer(row.seed)];
+            (long.rows)(sweep, row, &mut |cells| table.row(run.iter().chain(cells).copied()));
+        }
+        (long.file.to_string(), table.finish())
+    };
+    TABLES.iter().map(write).collect()
+}
+
+fn measures(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+    for (id, f) in &row.figures {
+        let (name, unit) = &sweep.measures[*id as usize];
+        let (mean, deviation) = match &f.dispersion {
+            Some(it) => (Double(it.mean), Double(it.deviation)),
+            None if f.is_single() => (Double(f.max), Double(0.0)),
+            None => (Null, Null),
+        };
+        let bin = |&(bin, count): &(u16, u64)| {
+            let (low, high) = edges(bin);
+            (low, high, count)
+        };
+        let bins = Vec::from_iter(f.dispersion.iter().flat_map(|it| &it.bins).map(bin));
+        let [min, p50, p90, p99, max] = [f.min, f.p50, f.p90, f.p99, f.max].map(Double);
+        let (name, unit, n) = (Text(name), Text(unit), Integer(f.n));
+        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, Bins(&bins)]);
+    }
+}
+
+fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+    let combination = &sweep.combinations[row.combination as usize];
+    let (failed, digest) = (failed_in(sweep, row), format!("{:016x}", row.digest));
+    let (digest, events) = match row.panicked() {
+        true => (Null, Null),
+        false => (Text(&digest), Integer(row.events)),
+    };
+    let (duration, version) = (combination.duration.as_secs_f64(), &combination.version);
+    add(&[Text(verdict_of(row)), if_any(&failed), digest, events, Double(duration), Text(version)]);
+}
+
+fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+    let judged = row.judged.iter().map(|&(id, verdict)| (Some(id), verdict));
+    for (id, verdict) in judged.chain(row.panicked().then_some((None, Verdict::Fail))) {
+        let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
+        let open = row.open.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
+        let detail = Vec::from_iter(failed.chain(open)).join("; ");
+        add(&[Text(sweep.expectation_name(id)), Text(verdict_key(verdict)), if_any(&detail)]);
+    }
+}
+
+fn varied(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+    let values = sweep.axes.iter().zip(&sweep.combinations[row.combination as usize].values);
+    // In a comparison each sweep has the axes of the others too, without a value.
+    for (axis, value) in values.filter(|(_, value)| !value.is_empty()) {
+        let [low, high, unit] = quantity(value)
+            .map_or([Null; 3], |(low, high, unit)| [Double(low), Double(high), Text(unit)]);
+        add(&[Text(axis), Text(value), low, high, unit]);
+    }
+}
+
+fn series(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+    let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
+    for it in &row.lines {
+        let span = Text(if it.is_of((0.0, end)) { "run" } else { "fault" });
+        let [chart, line, unit] = [&it.chart, &it.line, &it.unit].map(|text| Text(text));
+        for (cell, &value) in it.values.iter().enumerate() {
+            add(&[chart, line, unit, span, Double(it.at(cell)), Float(value)]);
+        }
+    }
+}
+
+fn if_any(text: &str) -> ParquetCell<'_> {
+    if text.is_empty() { Null } else { Text(text) }
+}

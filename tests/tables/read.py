@@ -1,0 +1,132 @@
+"""Runs the commands and queries of docs/tables.md, and compares the answers with what each run prints alone.
+
+    PYTHONPATH=target/tables python3 tests/tables/read.py target/release/winstorm
+
+Needs duckdb and polars, as .ci/run installs them.
+"""
+
+import glob
+import json
+import math
+import os
+import re
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import duckdb
+import polars as pl
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = (ROOT / "docs/tables.md").read_text()
+WINSTORM = os.path.abspath(sys.argv[1])
+TABLES = re.findall(r"^## (\w+)\.parquet$", PAGE, re.M)
+KEY = ["scenario", "setting", "seed"]
+
+
+def block(language):
+    return re.search(f"```{language}\n(.*?)```", PAGE, re.S)[1]
+
+
+def read(table):
+    return pl.read_parquet(f"out/*/{table}.parquet")
+
+
+def columns_named(text):
+    return [name for cell in re.findall(r"^\| (`.*?) \|", text, re.M) for name in re.findall(r"`(\w+)`", cell)]
+
+
+def alone(scenario, setting, seed):
+    """What the run of a row prints."""
+    sets = [word for one in setting.split("; ") if one for word in ("--set", one)]
+    command = [WINSTORM, "run", scenario, "--seed", str(seed), "--format", "json", *sets]
+    return json.loads(subprocess.run(command, stdout=subprocess.PIPE).stdout)
+
+
+def both_read_the_columns_of_the_page_and_the_same_values():
+    assert sorted(glob.glob("*.parquet", root_dir="out/run")) == sorted(f"{table}.parquet" for table in TABLES)
+    head, *sections = PAGE.split("\n## ")
+    for table, section in zip(TABLES, sections):
+        frame, duck = read(table), duckdb.sql(f"FROM 'out/*/{table}.parquet'")
+        assert frame.columns == duck.columns == columns_named(head) + columns_named(section), table
+        assert frame.height > 0 and frame.rows() == duck.fetchall(), table
+        assert [name for name, kind in frame.schema.items() if kind.is_unsigned_integer()] == ["seed"], table
+        floats = [name for name, kind in frame.schema.items() if kind.is_float()]
+        assert not any(frame[name].is_nan().any() for name in floats), table
+
+
+def rows_are_what_the_runs_print(runs):
+    for run in read("runs").iter_rows(named=True):
+        printed = runs[tuple(run[column] for column in KEY)]
+        assert all(run[column] == printed[column] for column in ["verdict", "digest", "events"]), run
+    seen = 0
+    for row in read("measures").iter_rows(named=True):
+        printed = runs[tuple(row[column] for column in KEY)]["measures"].get(row["measure"])
+        seen += printed is not None
+        assert all(row[figure] == value for figure, value in (printed or {"max": 0}).items()), row
+        assert row["min"] <= row["mean"] <= row["max"], row
+        if bins := row["histogram"]:
+            assert sum(one["count"] for one in bins) == row["n"], row
+            assert bins[0]["low"] <= row["min"] < bins[0]["high"], row
+            assert bins[-1]["low"] <= row["max"] < bins[-1]["high"], row
+    assert seen == sum(len(run["measures"]) for run in runs.values())
+
+
+def questions_have_the_right_answers(runs):
+    queries = re.findall(r"-- (.*?)\n(.*?);", block("sql"), re.S)
+    answers = {title: duckdb.sql(query).fetchall() for title, query in queries}
+    delays = ["500ms", "10s", "2s"]
+    swept = {delay: [run for key, run in sorted(runs.items()) if key[1].endswith(f"={delay}")] for delay in delays}
+
+    failed = {delay: sum(run["verdict"] == "fail" for run in swept[delay]) for delay in delays}
+    assert len(set(failed.values())) > 1, failed
+    assert answers.pop("failures by what was varied") == [(d, failed[d], 4) for d in ["500ms", "2s", "10s"]]
+
+    failures = [
+        (setting, seed, one["detail"])
+        for (_, setting, seed), run in runs.items()
+        for one in run["expectations"]
+        if one["verdict"] == "fail"
+    ]
+    assert sorted((a[0], a[1], a[3]) for a in answers.pop("what failed where")) == sorted(failures)
+
+    more = [run["events"] - first["events"] for delay in delays for run, first in zip(swept[delay], swept["500ms"])]
+    assert min(more) < 0, "nothing here would have wrapped"
+    assert [answer[2] for answer in answers.pop("events more than in the first combination")] == more
+
+    python = {}
+    exec(block("python"), python)
+    medians = answers.pop("the bin in which their median lies")
+    assert sorted(medians) == sorted(python["medians"].rows())
+    assert python["wide"].height == len(runs)
+    means = {name: rest for name, *rest in answers.pop("mean and deviation of all values of all runs")}
+    compared = 0
+    for name, low, high in medians:
+        # Where no run has more than two values, its ends are all of them.
+        figures = [run["measures"][name] for run in runs.values() if name in run["measures"]]
+        if all(one["n"] <= 2 for one in figures):
+            values = [value for one in figures for value in [one["min"], one["max"]][: one["n"]]]
+            assert low <= statistics.median_low(values) < high, name
+            right = statistics.mean(values), statistics.pstdev(values)
+            assert all(math.isclose(a, b, abs_tol=1e-6) for a, b in zip(means[name], right)), name
+            compared += len(set(values)) > 2
+    assert compared >= 2, compared
+
+    middle = answers.pop("the middle of all seeds over time")
+    assert len(middle) == 241 * len({row[:3] for row in middle}) and len({row[4] for row in middle}) > 1
+    assert not answers, f"nothing checks {list(answers)}"
+
+
+with tempfile.TemporaryDirectory() as folder:
+    os.chdir(folder)
+    os.symlink(ROOT / "scenarios", "scenarios")
+    script = 'winstorm() { "$0" "$@"; }\n' + block("sh")
+    subprocess.run(["sh", "-ec", script, WINSTORM], check=True, stdout=subprocess.DEVNULL)
+    both_read_the_columns_of_the_page_and_the_same_values()
+    printed = {key: alone(*key) for key in read("runs").select(KEY).rows()}
+    assert len(printed) == 13
+    rows_are_what_the_runs_print(printed)
+    questions_have_the_right_answers(printed)
+print(f"DuckDB {duckdb.__version__} and polars {pl.__version__} read {len(TABLES)} tables of {len(printed)} runs")
