@@ -79,6 +79,7 @@ mod stores;
 mod stories;
 mod swarms;
 mod sweep;
+mod tables;
 mod takeover;
 mod telling;
 mod tidy;
