@@ -1,14 +1,16 @@
 //! `winstorm chart`: folders of sweeps put together, in one table and one set of charts.
 
-use super::exit::{Exit, of_sweep, unwritten};
+use super::exit::{Exit, fault, of_sweep, unwritten};
 use super::files::{Named, distinct};
 use super::measures::{DRAWN, can_be_drawn};
 use super::run::SummaryFormat;
+use super::share::unshared;
 use super::sweep::write_and_show;
 use crate::measure::merge::MergeError;
 use crate::measure::sweep::Sweep;
 use crate::report::{
-    Extras, Folder, compare_sweeps, path_word, read_sweep, shell_line, sweep_command,
+    Extras, Folder, Share, compare_sweeps, path_word, read_sweep, share_command, shell_line,
+    sweep_command,
 };
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -28,28 +30,37 @@ pub(super) struct ChartArguments {
     folders: Vec<PathBuf>,
     #[arg(long, value_name = "NAME", help = DRAWN)]
     measure: Vec<String>,
-    /// The folder for tables, report and charts.
-    #[arg(long, value_name = "DIR", default_value = "comparison")]
-    out: PathBuf,
+    /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`, that
+    /// folder.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
     /// What to print.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
 
 pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
-    let mut files = vec![Named::written("--out", &arguments.out)];
-    files.extend(arguments.folders.iter().map(|folder| Named::read("the results in", folder)));
-    distinct(&files)?;
     can_be_drawn(&arguments.measure)?;
-    let mut sweeps = Vec::new();
-    for folder in &arguments.folders {
-        let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
-        let sweep = read_sweep(&read).map_err(|error| {
-            mistake!("`{}` is no folder of a sweep or run: {error}", folder.display())
-        })?;
+    let shares = arguments.folders.iter().map(|folder| Share::find(folder).map_err(unshared));
+    let shares = shares.collect::<Result<Vec<_>, _>>()?;
+    let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
+    let turn = match (&shares[..], &arguments.out) {
+        ([Some(share)], None) => Some(share.take_turn().map_err(|error| {
+            fault(&format_args!("{error}; with --out the results go into another folder"))
+        })?),
+        _ => {
+            let mut files = vec![Named::written("--out", out)];
+            files.extend(arguments.folders.iter().map(|dir| Named::read("the results in", dir)));
+            distinct(&files)?;
+            None
+        }
+    };
+    let (mut sweeps, mut parts) = (Vec::new(), Vec::new());
+    for (folder, share) in arguments.folders.iter().zip(&shares) {
+        let sweep = share.as_ref().map_or_else(|| from_tables(folder), from_blocks)?;
+        parts.push(SweepPart::of(folder, &sweep, share.is_some()));
         sweeps.push((name_of(folder), sweep));
     }
-    let parts: Vec<SweepPart> = arguments.folders.iter().zip(&sweeps).map(SweepPart::of).collect();
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
         MergeError::Differs { .. } => {
             eprintln!("NOT DETERMINISTIC: {why}");
@@ -59,11 +70,12 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
             mistake!("these folders do not belong together: {why}")
         }
     })?;
-    let folder = Folder::open_finished(&arguments.out).map_err(|e| unwritten(&e))?;
+    let folder = turn.as_ref().map_or_else(|| Folder::open_finished(out), |turn| turn.folder());
+    let folder = folder.map_err(|e| unwritten(&e))?;
     // What made the sweeps of an incomplete comparison stands in its own report, not in its tables.
     let completing = match whole.missing() > 0 && parts.iter().all(|part| part.can_be_made) {
         false => Vec::new(),
-        true => completing(arguments, &parts, &whole),
+        true => completing(arguments, out, &parts, &whole),
     };
     if arguments.format == SummaryFormat::Json {
         completing.iter().for_each(|line| eprintln!("{line}"));
@@ -73,11 +85,28 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
     Ok(of_sweep(&whole))
 }
 
+fn from_tables(folder: &Path) -> Result<Sweep, Exit> {
+    let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
+    read_sweep(&read)
+        .map_err(|error| mistake!("`{}` is no folder of a sweep or run: {error}", folder.display()))
+}
+
+/// The tables of a shared folder may be older than its blocks, or not there yet.
+fn from_blocks(share: &Share) -> Result<Sweep, Exit> {
+    let list = share.list().map_err(|e| fault(&e))?;
+    let (sweep, damaged) = share.gather(&list).map_err(unshared)?;
+    for path in damaged {
+        eprintln!("warning: `{}` is damaged, and is left out", path.display());
+    }
+    Ok(sweep)
+}
+
 /// A folder of a sweep that may be a part of another.
 struct SweepPart<'a> {
     folder: &'a Path,
     shard: Option<(u32, u32)>,
     is_whole: bool,
+    is_shared: bool,
     /// Whether a command makes what it lacks, if anything.
     can_be_made: bool,
     /// The command that makes all of its sweep, if it is not all.
@@ -85,24 +114,42 @@ struct SweepPart<'a> {
 }
 
 impl<'a> SweepPart<'a> {
-    fn of((folder, (_, sweep)): (&'a PathBuf, &(String, Sweep))) -> SweepPart<'a> {
+    fn of(folder: &'a Path, sweep: &Sweep, is_shared: bool) -> SweepPart<'a> {
         let is_whole = sweep.missing() == 0;
-        let rest = || sweep_command(sweep, None, &[], folder);
+        let rest = || match is_shared {
+            true => share_command(sweep, &[], folder),
+            false => sweep_command(sweep, None, &[], folder),
+        };
         let lacks = !is_whole || sweep.shard.is_some();
         let can_be_made = is_whole || sweep.compared.is_none();
-        SweepPart { folder, shard: sweep.shard, is_whole, can_be_made, rest: lacks.then(rest) }
+        SweepPart {
+            folder,
+            shard: sweep.shard,
+            is_whole,
+            is_shared,
+            can_be_made,
+            rest: lacks.then(rest),
+        }
     }
 }
 
 /// The commands that make what these parts lack to be the whole, and the one that puts it together again.
-fn completing(arguments: &ChartArguments, parts: &[SweepPart<'_>], whole: &Sweep) -> Vec<String> {
+fn completing(
+    arguments: &ChartArguments,
+    out: &Path,
+    parts: &[SweepPart<'_>],
+    whole: &Sweep,
+) -> Vec<String> {
     let mut commands = Vec::new();
     let is_comparison = whole.compared.is_some();
     if is_comparison {
         commands.extend(parts.iter().filter_map(|part| part.rest.clone()));
     } else {
         let cut_short = parts.iter().filter(|part| !part.is_whole);
-        commands.extend(cut_short.map(|p| sweep_command(whole, p.shard, &[], p.folder)));
+        commands.extend(cut_short.filter_map(|part| match part.is_shared {
+            true => part.rest.clone(),
+            false => Some(sweep_command(whole, part.shard, &[], part.folder)),
+        }));
     }
     let mut folders = arguments.folders.clone();
     let shards: Vec<(u32, u32)> = parts.iter().filter_map(|part| part.shard).collect();
@@ -123,13 +170,13 @@ fn completing(arguments: &ChartArguments, parts: &[SweepPart<'_>], whole: &Sweep
         }
     }
     if commands.is_empty() {
-        return vec![sweep_command(whole, None, &arguments.measure, &arguments.out)];
+        return vec![sweep_command(whole, None, &arguments.measure, out)];
     }
     let mut words = ["winstorm", "chart"].map(String::from).to_vec();
     words.extend(folders.iter().map(|folder| path_word(folder)));
     let measures = arguments.measure.iter();
     words.extend(measures.flat_map(|name| ["--measure".to_string(), name.clone()]));
-    words.extend(["--out".to_string(), path_word(&arguments.out)]);
+    words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_word(out)]));
     commands.push(shell_line(&words));
     commands
 }

@@ -58,13 +58,13 @@ pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
 
 /// Refuses an output folder that a scenario is read from: what winstorm wrote there, an exported registry
 /// perhaps, would be replaced by what comes out.
-pub(super) fn apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
+pub(super) fn apart_from(option: &str, out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
     let (out, file) = (out.display(), file.display());
     Err(mistake!(
-        "--out {out} would replace {file}, which the scenario is read from: name another folder"
+        "{option} {out} would replace {file}, which the scenario is read from: name another folder"
     ))
 }
 

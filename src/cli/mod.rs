@@ -38,6 +38,7 @@ mod replay;
 mod run;
 mod schema;
 mod serve;
+mod share;
 mod show;
 mod shrink;
 mod signals;

@@ -64,7 +64,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
         return Err(mistake!("--messages begins after --until has ended the run"));
     }
     let asked = asked_hosts(&arguments.registry, &plan)?;
-    arguments.out.as_deref().map_or(Ok(()), |out| apart_from(out, &plan.files))?;
+    arguments.out.as_deref().map_or(Ok(()), |out| apart_from("--out", out, &plan.files))?;
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
     let folder = folder.map_err(|e| unwritten(&e))?;
 

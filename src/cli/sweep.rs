@@ -7,6 +7,7 @@ use super::exit::{
 use super::files::apart_from;
 use super::measures::{DRAWN, can_be_drawn};
 use super::run::SummaryFormat;
+use super::share::Sharer;
 use super::signals::Signals;
 use crate::explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use crate::measure::FaultSpan;
@@ -23,7 +24,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// More runs than this are refused: their rows would not fit in memory, and nobody would wait.
-const RUNS_MAX: u64 = 10_000_000;
+pub(super) const RUNS_MAX: u64 = 10_000_000;
 /// More parts than this are refused.
 const SHARDS_MAX: u32 = 100_000;
 
@@ -54,6 +55,11 @@ pub(super) struct SweepArguments {
     /// Only the I-th of N equal parts; `winstorm chart` puts the folders of all parts together.
     #[arg(long, value_name = "I/N", requires = "out")]
     shard: Option<String>,
+    /// Make the sweep together with all others that are started like this, here or wherever DIR is mounted,
+    /// now or later, also with more seeds. The last one writes tables, report and charts into DIR. Exits with 0
+    /// when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
+    share: Option<PathBuf>,
     #[arg(long, value_name = "NAME", help = DRAWN)]
     measure: Vec<String>,
     /// Exit with 0 when the runs were made, whatever they found: schedulers take another code for a task that
@@ -120,9 +126,16 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         threads: jobs,
         stopped: &stopped,
     };
+    if let Some(dir) = &arguments.share {
+        apart_from("--share", dir, &plan.plan.files)?;
+        let begun = &begin_sweep(&plan, &options).map_err(broken)?;
+        let (measures, format) = (&arguments.measure, arguments.format);
+        let (plan, options, signals) = (&plan, &options, &signals);
+        return Sharer { dir, plan, options, begun, signals, measures, format }.main();
+    }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
     let out = arguments.out.clone().unwrap_or_else(named);
-    apart_from(&out, &plan.plan.files)?;
+    apart_from("--out", &out, &plan.plan.files)?;
     let folder = Folder::open(&out).map_err(|e| unwritten(&e))?;
     let mut begun = begin_sweep(&plan, &options).map_err(broken)?;
     let mut rows = Rows::go_on(&folder, &mut begun)?;
@@ -175,7 +188,7 @@ fn has_just_failed(sweep: &Sweep) -> bool {
     sweep.rows.last().is_some_and(|row| !row.failures.is_empty())
 }
 
-fn broken(error: SweepError) -> Exit {
+pub(super) fn broken(error: SweepError) -> Exit {
     match error {
         SweepError::Changed(mistakes) => refused(mistakes),
         SweepError::Build(why) => fault(&why),
@@ -228,12 +241,7 @@ impl Rows {
     /// Removes the rows of a sweep whose tables are written.
     fn remove(self, folder: &Folder) -> Result<(), Exit> {
         for path in folder.unfinished().iter().chain([&self.path]) {
-            match std::fs::remove_file(path) {
-                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                    return Err(fault(&OutputError::other("remove", path, &error)));
-                }
-                _ => {}
-            }
+            report::remove(path).map_err(|e| fault(&e))?;
         }
         Ok(())
     }
@@ -264,7 +272,7 @@ pub(super) fn write_and_show(
 }
 
 /// Names settings whose runs had the same history, event by event: what was varied has no effect there.
-fn tell_of_twins(sweep: &Sweep) {
+pub(super) fn tell_of_twins(sweep: &Sweep) {
     let mut known = BTreeMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
         let runs = sweep.rows_of(place).iter();

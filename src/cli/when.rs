@@ -31,7 +31,7 @@ pub(super) struct WhenArguments {
 pub(super) fn main(arguments: &WhenArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find()?;
     let out = arguments.out.as_deref();
-    out.map_or(Ok(()), |out| apart_from(out, &failed.plan.files))?;
+    out.map_or(Ok(()), |out| apart_from("--out", out, &failed.plan.files))?;
     let folder = out.map(Folder::open_finished).transpose().map_err(|e| unwritten(&e))?;
     let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} moments, {eta} to go");
     let progress = |done: usize, all: usize| {

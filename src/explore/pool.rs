@@ -14,6 +14,11 @@ pub fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, |n| n.get())
 }
 
+/// Does the same on so many threads, for work that finds its jobs itself.
+pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
+    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(&work))));
+}
+
 /// Works through jobs `0..count` on `threads` threads.
 ///
 /// `work` gives a job's outcome, or `None` to stop: no job begins after that. `take` gets the outcomes in the
@@ -37,14 +42,13 @@ pub fn in_order<T: Send>(
                     if job >= count {
                         break;
                     }
-                    // Nothing of a run outlives it, so nothing half-changed is seen after a panic.
-                    let outcome = match catch_unwind(AssertUnwindSafe(|| work(job))) {
+                    let outcome = match caught(|| work(job)) {
                         Ok(Some(outcome)) => Ok(outcome),
                         Ok(None) => {
                             next.store(count, Ordering::Relaxed);
                             break;
                         }
-                        Err(panic) => Err(message(panic.as_ref())),
+                        Err(message) => Err(message),
                     };
                     if sender.send((job, outcome)).is_err() {
                         break;
@@ -64,6 +68,12 @@ pub fn in_order<T: Send>(
         }
         waiting.into_iter().for_each(|(job, outcome)| take(job, outcome));
     });
+}
+
+/// What a run gives, or what it said when it panicked.
+pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+    // Nothing of a run outlives it, so nothing half-changed is seen after a panic.
+    catch_unwind(AssertUnwindSafe(run)).map_err(|panic| message(panic.as_ref()))
 }
 
 /// What a panic said.

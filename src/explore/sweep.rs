@@ -1,6 +1,6 @@
 //! A sweep: every combination of what varies, times every seed, each run as if it were the only one.
 
-use super::pool::in_order;
+use super::pool::{caught, in_order};
 use super::run::{RunOptions, run};
 use crate::base::Digest;
 use crate::measure::FaultSpan;
@@ -99,10 +99,7 @@ pub fn sweep(
         if seed > last_seed.load(Ordering::Relaxed) {
             return;
         }
-        let faults = match &finished {
-            Finished::Result(result, _) => result.faults.clone(),
-            Finished::Panicked(_) => Vec::new(),
-        };
+        let faults = faults_of(&finished);
         sweep.add(combination, seed, finished);
         done(&sweep, &faults);
         if options.enough.is_some_and(|enough| enough(&sweep)) {
@@ -118,6 +115,39 @@ pub fn sweep(
     }
     sweep.finish();
     Ok(sweep)
+}
+
+/// Runs some seeds of one combination of a sweep that [`begin`] gave, one after the other until they end or it
+/// is stopped. `done` is as in [`sweep`].
+///
+/// # Errors
+/// As there.
+pub fn sweep_block(
+    plan: &SweepPlan,
+    options: &SweepOptions<'_>,
+    mut sweep: Sweep,
+    (combination, seeds): (usize, RangeInclusive<u64>),
+    mut done: impl FnMut(&Sweep, &[FaultSpan]),
+) -> Result<(), SweepError> {
+    let plans = Plans { plan, keeps_all: false, kept: Mutex::default() };
+    for seed in seeds {
+        let outcome = caught(|| one(&plans, options, combination, seed));
+        let Some(finished) = outcome.unwrap_or_else(|why| Ok(Some(Finished::Panicked(why))))?
+        else {
+            break;
+        };
+        let faults = faults_of(&finished);
+        sweep.add(combination, seed, finished);
+        done(&sweep, &faults);
+    }
+    Ok(())
+}
+
+fn faults_of(finished: &Finished) -> Vec<FaultSpan> {
+    match finished {
+        Finished::Result(result, _) => result.faults.clone(),
+        Finished::Panicked(_) => Vec::new(),
+    }
 }
 
 /// A sweep without runs: what will be run, with the digest of each expanded plan.

@@ -82,6 +82,21 @@ pub fn sweep_command(
     measures: &[String],
     out: &Path,
 ) -> String {
+    sweep_into(sweep, shard, measures, "--out", out)
+}
+
+/// The command that makes what the sweep in a shared folder lacks.
+pub fn share_command(sweep: &Sweep, measures: &[String], dir: &Path) -> String {
+    sweep_into(sweep, None, measures, "--share", dir)
+}
+
+fn sweep_into(
+    sweep: &Sweep,
+    shard: Option<(u32, u32)>,
+    measures: &[String],
+    option: &str,
+    dir: &Path,
+) -> String {
     let scenario = sweep.combinations.first().map_or("", |c| c.scenario.as_str());
     let scenario = path_word(Path::new(scenario));
     let seeds = format!("{}..{}", sweep.seeds.start(), sweep.seeds.end());
@@ -91,7 +106,7 @@ pub fn sweep_command(
         words.extend(["--shard".to_string(), format!("{i}/{n}")]);
     }
     words.extend(measures.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
-    words.extend(["--out".to_string(), path_word(out)]);
+    words.extend([option.to_string(), path_word(dir)]);
     shell_line(&words)
 }
 

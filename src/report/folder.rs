@@ -20,6 +20,12 @@ const HEAD: &str =
     "Written by winstorm, which replaces this folder whole when it writes into it again:";
 /// Rows of a sweep that is not finished yet are in files of this name, with a number and this ending.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
+/// The folder in which those who share a sweep keep its rows.
+pub(super) const BLOCKS: &str = "blocks";
+/// How its name begins while it is made.
+pub(super) const BLOCKS_BEGUN: &str = ".blocks-";
+/// The file in it that says what is simulated.
+pub(super) const BLOCKS_HEAD: &str = "sweep.json";
 /// More programs than this do not write into one folder.
 const WRITERS_MAX: u32 = 1000;
 
@@ -41,6 +47,20 @@ impl Folder {
     /// # Errors
     /// It cannot be written to; or it holds what winstorm did not write ([`OutputError::is_refusal`]).
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
+        let folder = Folder::open_beside_blocks(dir)?;
+        if is_shared(dir) {
+            let why = "it holds a sweep that was begun with `--share`; name another folder, or remove this one";
+            return Err(folder.refused(why));
+        }
+        Ok(folder)
+    }
+
+    /// As [`Folder::open_finished`], for the results of the shared sweep that is in it or is going to be.
+    pub(super) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
+        Folder::open_beside_blocks(dir)?.without_rows()
+    }
+
+    fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
         let (writer, lock) = take(dir).map_err(failed("write into", dir))?;
         let mut folder = Folder {
@@ -61,10 +81,13 @@ impl Folder {
     /// # Errors
     /// As there; or an unfinished sweep is in the folder.
     pub fn open_finished(dir: &Path) -> Result<Folder, OutputError> {
-        let folder = Folder::open(dir)?;
-        let Some(rows) = folder.unfinished.first() else { return Ok(folder) };
+        Folder::open(dir)?.without_rows()
+    }
+
+    fn without_rows(self) -> Result<Folder, OutputError> {
+        let Some(rows) = self.unfinished.first() else { return Ok(self) };
         let rows = std::fs::read_to_string(rows).unwrap_or_default();
-        Err(folder.refused(&unfinished(rows.lines().next().unwrap_or_default(), dir)))
+        Err(self.refused(&unfinished(rows.lines().next().unwrap_or_default(), &self.dir)))
     }
 
     /// Where it is, as it was named.
@@ -135,7 +158,12 @@ impl Folder {
         for (name, is_dir) in names {
             let relative = format!("{inside}{name}");
             let path = self.dir.join(&relative);
-            if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
+            if relative.starts_with(BLOCKS_BEGUN) || relative == BLOCKS && is_shared(&self.dir) {
+                continue;
+            }
+            let is_known = || known.iter().any(|known| known.starts_with(&format!("{relative}/")));
+            // One that was killed before it had written any list may have begun files in a folder inside.
+            if is_dir && (is_known() || is_empty(&path)) {
                 self.look_through(&format!("{relative}/"), known)?;
             } else if !is_dir && (known.contains(&relative.as_str()) || relative == LIST) {
                 self.old.push(relative);
@@ -147,7 +175,7 @@ impl Folder {
                 }
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
                 self.unfinished.push(path);
-            } else if !(is_dir && is_empty(&path)) {
+            } else {
                 let why = format!(
                     "it holds `{relative}`, which winstorm did not write; name another folder, or empty this one"
                 );
@@ -162,6 +190,11 @@ impl Drop for Folder {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(self.dir.join(lock_name(self.writer)));
     }
+}
+
+/// Whether a sweep is shared in this folder.
+pub(super) fn is_shared(dir: &Path) -> bool {
+    dir.join(BLOCKS).join(BLOCKS_HEAD).exists()
 }
 
 /// What the list of a folder says.

@@ -21,6 +21,7 @@ mod parquet;
 // Captures of simulated packets.
 pub mod pcapng;
 mod perfetto;
+mod share;
 mod state;
 mod strips;
 mod summary;
@@ -29,14 +30,17 @@ mod ticks;
 mod timeline;
 
 pub use chart::{Chart, charts};
-pub use command::{about_failure, path_word, search_command, shell_line, sweep_command};
+pub use command::{
+    about_failure, path_word, search_command, share_command, shell_line, sweep_command,
+};
 pub use folder::Folder;
 pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use json::{json, json_pretty};
-pub use output::{OutputError, PendingFile, render_all, write_all};
+pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use parquet::measures_parquet;
 pub use perfetto::PerfettoWriter;
+pub use share::{BlockClaim, BlockList, MergeTurn, SeedBlock, Share, ShareError};
 pub use state::{state_json, state_text};
 pub use summary::{Extras, Style, hanging, text};
 pub use sweep::{

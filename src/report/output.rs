@@ -128,6 +128,17 @@ pub(super) fn failed<'a>(
     move |reason| OutputError { action, path: path.to_path_buf(), reason }
 }
 
+/// Removes a file; gone already is as good.
+///
+/// # Errors
+/// It stays.
+pub fn remove(path: &Path) -> Result<(), OutputError> {
+    match std::fs::remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", path)(error)),
+        _ => Ok(()),
+    }
+}
+
 /// Creates a folder and those above it.
 pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), OutputError> {
     disk.create_dir(dir).map_err(|e| {

@@ -72,6 +72,7 @@ mod scenario_errors;
 mod scenario_files;
 mod scenarios;
 mod several_adapters;
+mod share;
 mod shrink;
 mod store_files;
 mod stories;

@@ -37,13 +37,13 @@ two."host.desk.nbt.node_type" = "H"
 two."host.wins2" = { on = "office", wins = true }
 "#;
 
-fn winstorm(arguments: &[&str]) -> Command {
+pub fn winstorm(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
     command
 }
 
-fn expect_code(code: i32, arguments: &[&str]) -> Output {
+pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
     let output = winstorm(arguments).output().expect("the program starts");
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}{said}", stdout(&output));
@@ -51,20 +51,20 @@ fn expect_code(code: i32, arguments: &[&str]) -> Output {
     output
 }
 
-fn stdout(output: &Output) -> String {
+pub fn stdout(output: &Output) -> String {
     String::from_utf8(output.stdout.clone()).expect("text")
 }
 
-fn stderr(output: &Output) -> String {
+pub fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("text")
 }
 
-fn text(path: &Path) -> &str {
+pub fn text(path: &Path) -> &str {
     path.to_str().expect("a path in UTF-8")
 }
 
 /// A folder with the scenario in it.
-fn folder() -> (tempfile::TempDir, PathBuf) {
+pub fn folder() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("outage.toml");
     fs::write(&path, OUTAGE).expect("a new file");
@@ -72,7 +72,7 @@ fn folder() -> (tempfile::TempDir, PathBuf) {
 }
 
 /// Name and bytes of every file below a folder, in order.
-fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
+pub fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
     fn walk(root: &Path, folder: &Path, found: &mut Vec<(String, Vec<u8>)>) {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();

@@ -117,6 +117,7 @@ const BANNED: [Ban; 12] = [
             ("scenario/load.rs", "reads scenarios and the files they name"),
             ("report/output.rs", "writes output folders"),
             ("report/folder.rs", "takes output folders"),
+            ("report/share/mod.rs", "the blocks of a shared sweep"),
             ("cli/sweep.rs", "the rows of an unfinished sweep"),
             ("serve/restore.rs", "a backup in the place of a database"),
             ("cli/chart.rs", "reads the folders of sweeps"),

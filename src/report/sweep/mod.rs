@@ -20,6 +20,7 @@ mod text;
 pub use charts::{is_measured, printed_name};
 pub use compare::compare_sweeps;
 pub use csv::row as csv_row;
+pub(super) use json::SweepHeader;
 pub use json::sweep_json;
 pub(super) use rows::unfinished;
 pub use rows::{RowWriter, take_rows};

@@ -1,0 +1,145 @@
+//! `winstorm sweep --share`: one of any number of programs that make a sweep in one folder.
+
+use super::exit::{Exit, fault, progress_bar, unwritten};
+use super::run::SummaryFormat;
+use super::signals::Signals;
+use super::sweep::{RUNS_MAX, broken, tell_of_twins, write_and_show};
+use crate::explore::{SweepOptions, on_threads, sweep_block};
+use crate::measure::figures::so_many;
+use crate::measure::sweep::Sweep;
+use crate::report::{
+    BlockClaim, Extras, RowWriter, Share, ShareError, path_word, remove, share_command, shell_line,
+};
+use crate::scenario::SweepPlan;
+use std::path::Path;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// So often blocks are made and found damaged before the disk is given up.
+const ROUNDS_MAX: usize = 3;
+
+/// What this program brings to a shared sweep.
+pub(super) struct Sharer<'a> {
+    pub dir: &'a Path,
+    pub plan: &'a SweepPlan,
+    pub options: &'a SweepOptions<'a>,
+    /// The sweep without runs.
+    pub begun: &'a Sweep,
+    pub signals: &'a Signals,
+    pub measures: &'a [String],
+    pub format: SummaryFormat,
+}
+
+impl Sharer<'_> {
+    /// Works until no block is left, and sees to it that the results are there.
+    pub(super) fn main(&self) -> Result<Exit, Exit> {
+        let share = Share::join(self.dir, self.begun).map_err(unshared)?;
+        let all = share.list().map_err(|e| fault(&e))?.seeds_with(&self.options.seeds);
+        let seeds = (all.end() - all.start()).saturating_add(1);
+        if seeds.saturating_mul(self.begun.combinations.len() as u64) > RUNS_MAX {
+            let (dir, from, until) = (self.dir.display(), all.start(), all.end());
+            return Err(mistake!(
+                "--seeds: with those in {dir} they are {from}..{until}, more than {RUNS_MAX} runs"
+            ));
+        }
+        share.want(&self.options.seeds).map_err(|e| fault(&e))?;
+        for _ in 0..ROUNDS_MAX {
+            self.work(&share)?;
+            if self.merge(&share)? {
+                return Ok(Exit::Success);
+            }
+        }
+        Err(fault(&format_args!(
+            "blocks in `{}` do not stay as they were written",
+            self.dir.display()
+        )))
+    }
+
+    /// Runs blocks, each thread its own.
+    fn work(&self, share: &Share) -> Result<(), Exit> {
+        let (made, failed, planned) = (AtomicU64::new(0), OnceLock::new(), self.begun.planned());
+        let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} to go");
+        let stopped = || self.signals.received().is_some() || failed.get().is_some();
+        let blocks = || {
+            while !stopped() {
+                let claim = share.claim(&self.options.seeds).map_err(|e| fault(&e))?;
+                let Some((claim, left)) = claim else { break };
+                bar.set_position(planned - left);
+                made.fetch_add(self.run(claim, &stopped)?, Ordering::Relaxed);
+            }
+            Ok(())
+        };
+        on_threads(self.options.threads, || {
+            if let Err(exit) = blocks() {
+                failed.get_or_init(|| exit);
+            }
+        });
+        bar.finish_and_clear();
+        eprintln!("this process made {} of {}", made.into_inner(), so_many(planned, "run"));
+        let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };
+        eprintln!("what was written is kept: the same command goes on with it");
+        Err(exit)
+    }
+
+    /// Runs a block and keeps what is done of it; how many runs that are.
+    fn run(&self, claim: BlockClaim<'_>, stopped: &(dyn Fn() -> bool + Sync)) -> Result<u64, Exit> {
+        let (block, outdone) = (claim.block, AtomicBool::new(false));
+        let stopped = || stopped() || outdone.load(Ordering::Relaxed);
+        let options =
+            SweepOptions { stopped: &stopped, seeds: self.options.seeds.clone(), ..*self.options };
+        let (mut writer, mut rows) = (RowWriter::default(), Vec::new());
+        let runs = (block.combination, block.from..=block.until);
+        sweep_block(self.plan, &options, self.begun.clone(), runs, |sweep, faults| {
+            rows.push(writer.row(sweep, faults));
+            outdone.fetch_or(claim.is_outdone(), Ordering::Relaxed);
+        })
+        .map_err(broken)?;
+        // Even if somebody else was faster: it costs little, and two machines that disagree are found out.
+        claim.finish(&rows).map_err(|e| fault(&e))?;
+        Ok(rows.len() as u64)
+    }
+
+    /// Writes the results unless they are there; `false` if runs have to be made again first.
+    fn merge(&self, share: &Share) -> Result<bool, Exit> {
+        let turn = share.take_turn().map_err(|e| fault(&e))?;
+        let list = share.list().map_err(|e| fault(&e))?;
+        if !list.open(self.begun.combinations.len(), &self.options.seeds).is_empty() {
+            return Ok(false);
+        }
+        // A thousand programs that end together do not read every row, unless they are to print it all.
+        if self.format == SummaryFormat::Text && turn.is_merged(&list, self.measures) {
+            let chart = shell_line(&["winstorm".into(), "chart".into(), path_word(self.dir)]);
+            eprintln!("no block is left, and the results are written; `{chart}` shows them");
+            return Ok(true);
+        }
+        let (sweep, damaged) = share.gather(&list).map_err(unshared)?;
+        for path in &damaged {
+            eprintln!("warning: `{}` is damaged, and is removed", path.display());
+            remove(path).map_err(|e| fault(&e))?;
+        }
+        if !damaged.is_empty() {
+            return Ok(false);
+        }
+        tell_of_twins(&sweep);
+        let again = || share_command(&sweep, self.measures, self.dir);
+        let completing = (sweep.missing() > 0).then(again).into_iter().collect();
+        let extras = Extras { completing, ..Extras::default() };
+        let folder = turn.folder().map_err(|e| unwritten(&e))?;
+        write_and_show(&sweep, self.measures, &folder, self.format, extras)?;
+        drop(folder);
+        turn.merged(&list, self.measures).map_err(|e| fault(&e))?;
+        Ok(true)
+    }
+}
+
+/// Says why a shared folder is of no use.
+pub(super) fn unshared(error: ShareError) -> Exit {
+    match error {
+        ShareError::Output(error) => unwritten(&error),
+        ShareError::Other { .. } => mistake!("{error}"),
+        ShareError::Differs { .. } => {
+            eprintln!("NOT DETERMINISTIC: {error}");
+            Exit::NotDeterministic
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! What the names in the folder of blocks say: which seeds are wanted, which runs are done or begun, and so
+//! which block comes next.
+
+use crate::base::hash_bytes;
+use std::fmt;
+use std::ops::RangeInclusive;
+
+/// Runs of one combination with seeds that follow each other.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct SeedBlock {
+    /// Index of the combination.
+    pub combination: usize,
+    /// The first seed.
+    pub from: u64,
+    /// The last seed.
+    pub until: u64,
+}
+
+impl SeedBlock {
+    /// How many runs it has.
+    pub fn runs(self) -> u64 {
+        (self.until - self.from).saturating_add(1)
+    }
+
+    /// The name that says: somebody has begun it, as the n-th.
+    pub(super) fn claim_name(self, nth: usize) -> String {
+        format!("{self}.{nth}.claim")
+    }
+
+    /// The name of its rows. Equal rows get one name whoever made them, and others never take their place.
+    pub(super) fn rows_name(self, rows: &[u8]) -> String {
+        format!("{self}.{:016x}.jsonl", hash_bytes(rows))
+    }
+
+    fn named(name: &str) -> Option<SeedBlock> {
+        let (combination, seeds) = name.split_once('_')?;
+        let (from, until) = range(seeds)?.into_inner();
+        Some(SeedBlock {
+            combination: combination.parse::<usize>().ok()?.checked_sub(1)?,
+            from,
+            until,
+        })
+    }
+
+    fn overlaps(self, other: SeedBlock) -> bool {
+        self.combination == other.combination
+            && self.from <= other.until
+            && other.from <= self.until
+    }
+}
+
+impl fmt::Display for SeedBlock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}_{}-{}", self.combination + 1, self.from, self.until)
+    }
+}
+
+/// The name that says: these seeds were asked for.
+pub(super) fn wanted_name(seeds: &RangeInclusive<u64>) -> String {
+    format!("{}-{}.wanted", seeds.start(), seeds.end())
+}
+
+fn range(text: &str) -> Option<RangeInclusive<u64>> {
+    let (from, until) = text.split_once('-')?;
+    Some(from.parse().ok()?..=until.parse().ok()?).filter(|range| !range.is_empty())
+}
+
+/// The folder of blocks at one moment.
+#[derive(Default, Debug)]
+pub struct BlockList {
+    wanted: Vec<RangeInclusive<u64>>,
+    /// Blocks that are done, with their files, in order.
+    pub(super) done: Vec<(SeedBlock, String)>,
+    /// Claims, and rows that have not got their name, of the living and the dead alike.
+    begun: Vec<(SeedBlock, String)>,
+}
+
+impl BlockList {
+    pub(super) fn of(names: Vec<String>) -> BlockList {
+        let mut list = BlockList::default();
+        for name in names {
+            let Some((first, rest)) = name.split_once('.') else { continue };
+            match (SeedBlock::named(first), rest.rsplit('.').next()) {
+                (Some(block), Some("jsonl")) => list.done.push((block, name)),
+                (Some(block), Some("claim" | "part")) => list.begun.push((block, name)),
+                (None, Some("wanted")) => list.wanted.extend(range(first)),
+                _ => {}
+            }
+        }
+        list.done.sort();
+        list
+    }
+
+    /// From the lowest to the highest seed that anybody has asked for, these among them.
+    pub fn seeds_with(&self, seeds: &RangeInclusive<u64>) -> RangeInclusive<u64> {
+        let wanted = self.wanted.iter().map(|seeds| (*seeds.start(), *seeds.end()));
+        let all = wanted.chain(self.done.iter().map(|(block, _)| (block.from, block.until)));
+        let (from, until) =
+            all.fold((*seeds.start(), *seeds.end()), |a, b| (a.0.min(b.0), a.1.max(b.1)));
+        from..=until
+    }
+
+    /// The runs with these seeds that are not done, in blocks.
+    ///
+    /// A block has about a quarter of the root of all runs: it is what a kill loses, and the folder is read once
+    /// for each. Blocks end at multiples of a power of two, so those of different ranges fit into each other.
+    pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<SeedBlock> {
+        let (from, until) = (*seeds.start(), *seeds.end());
+        let runs = (until - from).saturating_add(1).saturating_mul(combinations as u64);
+        let size = 1 << (runs.isqrt() / 4).max(1).ilog2();
+        let all = (0..combinations).map(|combination| SeedBlock { combination, from, until });
+        let cut = |gap: SeedBlock| {
+            (gap.from / size..=gap.until / size).map(move |nth| SeedBlock {
+                from: gap.from.max(nth * size),
+                until: gap.until.min(nth * size + (size - 1)),
+                ..gap
+            })
+        };
+        all.flat_map(|whole| self.gaps(whole)).flat_map(cut).collect()
+    }
+
+    /// What is not done of a block.
+    fn gaps(&self, mut rest: SeedBlock) -> Vec<SeedBlock> {
+        let mut gaps = Vec::new();
+        let first = self.done.partition_point(|(done, _)| done.combination < rest.combination);
+        let end = self.done.partition_point(|(done, _)| done.combination <= rest.combination);
+        for &(done, _) in &self.done[first..end] {
+            if !done.overlaps(rest) {
+                continue;
+            }
+            if done.from > rest.from {
+                gaps.push(SeedBlock { until: done.from - 1, ..rest });
+            }
+            if done.until >= rest.until {
+                return gaps;
+            }
+            rest.from = done.until + 1;
+        }
+        gaps.push(rest);
+        gaps
+    }
+
+    /// How many have begun a block, or a part of it.
+    pub(super) fn claims(&self, block: SeedBlock) -> usize {
+        self.begun.iter().filter(|(begun, _)| begun.overlaps(block)).count()
+    }
+
+    /// The name of the next claim of a block: those who saw the same list try the same, and one gets it.
+    pub(super) fn free_claim(&self, block: SeedBlock) -> String {
+        let names = (self.claims(block) + 1..).map(|nth| block.claim_name(nth));
+        let mut free = names.filter(|name| self.begun.iter().all(|(_, taken)| taken != name));
+        free.next().expect("there are more numbers than files")
+    }
+
+    /// The files of those who have begun what is done by now.
+    pub(super) fn outdone(&self) -> impl Iterator<Item = &str> {
+        let outdone = self.begun.iter().filter(|(block, _)| self.gaps(*block).is_empty());
+        outdone.map(|(_, name)| name.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(names: &[&str]) -> BlockList {
+        BlockList::of(names.iter().map(ToString::to_string).collect())
+    }
+
+    fn open(list: &BlockList, combinations: usize, seeds: RangeInclusive<u64>) -> Vec<String> {
+        list.open(combinations, &seeds).iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn what_is_open_is_what_no_block_has_however_they_lie() {
+        let some =
+            list(&["1_9-200.a.jsonl", "1_0-3.a.jsonl", "1_10-12.a.jsonl", "2_4-199.a.jsonl"]);
+        assert_eq!(open(&some, 2, 2..=201), ["1_4-7", "1_8-8", "1_201-201", "2_2-3", "2_200-201"]);
+        assert_eq!(open(&some, 1, 10..=20), [""; 0]);
+        let last = list(&[&format!("1_{0}-{0}.a.jsonl", u64::MAX)]);
+        assert_eq!(open(&last, 1, u64::MAX - 1..=u64::MAX), [format!("1_{0}-{0}", u64::MAX - 1)]);
+        assert_eq!(list(&[]).open(1, &(u64::MAX - 999..=u64::MAX)).len(), 250);
+    }
+
+    #[test]
+    fn names_that_are_none_of_ours_say_nothing() {
+        let odd =
+            list(&["0_1-2.a.jsonl", "1_5-2.a.jsonl", "1_1-2", "1_1-2.bak", "9-1.wanted", ".nfs1"]);
+        assert_eq!(open(&odd, 1, 1..=2), ["1_1-1", "1_2-2"]);
+        assert_eq!(odd.seeds_with(&(3..=4)), 3..=4);
+    }
+
+    #[test]
+    fn a_claim_counts_until_all_of_its_runs_are_done() {
+        let some = list(&["1_0-3.2.claim", "1_4-7.1.claim", "1_0-1.f.part", "1_0-2.a.jsonl"]);
+        assert_eq!(Vec::from_iter(some.outdone()), ["1_0-1.f.part"]);
+        assert_eq!(some.claims(SeedBlock { combination: 0, from: 3, until: 3 }), 1);
+        let first = SeedBlock { combination: 0, from: 0, until: 3 };
+        assert_eq!(list(&["1_0-3.2.claim"]).free_claim(first), "1_0-3.3.claim");
+    }
+}

@@ -1,0 +1,367 @@
+//! A folder in which any number of programs make one sweep, knowing nothing of each other but its files.
+//!
+//! `blocks/` comes into being whole, with a head that says what is simulated, so of two that begin at the same
+//! moment one wins. Rows get their name there when they are complete, and the name holds their digest.
+//!
+//! A claim only says "try another block first". Nobody has to know whether its owner lives: when nothing
+//! else is left the block is done once more, and whoever ends first takes all its claims away. So no clock,
+//! process id or lock decides what is run. One lock lets those who write the results take turns.
+
+mod blocks;
+
+pub use blocks::{BlockList, SeedBlock};
+
+use super::folder::{BLOCKS, BLOCKS_BEGUN, BLOCKS_HEAD, Folder, is_shared};
+use super::output::{OutputDisk, OutputError, RealDisk, failed, remove};
+use super::sweep::{RowWriter, SweepHeader, take_rows};
+use crate::base::hash_bytes;
+use crate::measure::merge::MergeError;
+use crate::measure::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
+use std::fs::{self, File, OpenOptions};
+use std::hash::{BuildHasher, RandomState};
+use std::io;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+/// The lock of whoever writes the results.
+const TURN: &str = "merging.lock";
+/// Says of which blocks the results are.
+const MERGED: &str = "merged.txt";
+
+/// Why a shared folder is not joined, or not put together.
+#[derive(Debug, thiserror::Error)]
+pub enum ShareError {
+    /// A file could not be read or written, or the folder is somebody else's.
+    #[error(transparent)]
+    Output(#[from] OutputError),
+    /// It is of another scenario or version, or holds a block that is.
+    #[error("`{}` {why}", path.display())]
+    Other {
+        /// The folder or file.
+        path: PathBuf,
+        /// What it is, and what to do.
+        why: String,
+    },
+    /// A run was made twice and came out differently.
+    #[error("seed {seed} is in two blocks with different rows; the digests are {:016x} and {:016x}", .digests[0], .digests[1])]
+    Differs {
+        /// Its seed.
+        seed: u64,
+        /// The digests of the two histories.
+        digests: [u64; 2],
+    },
+}
+
+/// A shared folder.
+#[derive(Debug)]
+pub struct Share {
+    dir: PathBuf,
+    blocks: PathBuf,
+    /// The sweep without runs, as the first one named it.
+    begun: Sweep,
+    /// What the threads of this program are at: of them it is known that they live.
+    held: Mutex<Vec<SeedBlock>>,
+}
+
+/// A block that this program is at, until this is dropped.
+#[derive(Debug)]
+pub struct BlockClaim<'a> {
+    share: &'a Share,
+    path: PathBuf,
+    /// The block.
+    pub block: SeedBlock,
+}
+
+/// The right to write the results, until it is dropped or the program dies.
+#[derive(Debug)]
+pub struct MergeTurn<'a> {
+    share: &'a Share,
+    _lock: File,
+}
+
+impl Share {
+    /// The shared sweep in `dir`, if there is one.
+    ///
+    /// # Errors
+    /// Its head cannot be read, or is of another version of the program, whose rows may mean something else.
+    pub fn find(dir: &Path) -> Result<Option<Share>, ShareError> {
+        is_shared(dir).then(|| Share::read(dir)).transpose()
+    }
+
+    /// Joins the sweep in `dir`, or begins it there; `begun` is the sweep without runs.
+    ///
+    /// # Errors
+    /// The folder cannot be written to, is somebody else's, or holds another sweep.
+    pub fn join(dir: &Path, begun: &Sweep) -> Result<Share, ShareError> {
+        // Whatever went wrong does not matter if somebody else was faster.
+        if !is_shared(dir)
+            && let Err(error) = begin(dir, begun)
+            && !is_shared(dir)
+        {
+            return Err(error.into());
+        }
+        let share = Share::read(dir)?;
+        let mut mine = begun.clone();
+        mine.seeds = share.begun.seeds.clone();
+        if Sweep::merge(vec![share.begun.clone(), mine]) == Err(MergeError::Plans) {
+            let plans = |sweep: &Sweep| Vec::from_iter(sweep.combinations.iter().map(|c| c.plan));
+            let (theirs, mine) = (plans(&share.begun), plans(begun));
+            let at = theirs.iter().zip(&mine).position(|(a, b)| a != b).unwrap_or(0);
+            let [theirs, mine] = [theirs, mine].map(|plans| {
+                let digest = plans.get(at).copied().flatten().unwrap_or_default();
+                format!("{digest:016x} (setting {} of {})", at + 1, plans.len())
+            });
+            let why = format!(
+                "holds a sweep of another scenario or other settings: its plan has the digest {theirs}, \
+                 this one {mine}; name another folder"
+            );
+            return Err(ShareError::Other { path: share.dir, why });
+        }
+        for name in names(dir)?.iter().filter(|name| name.starts_with(BLOCKS_BEGUN)) {
+            let _ = fs::remove_dir_all(dir.join(name)); // of one who lost, or was killed
+        }
+        Ok(share)
+    }
+
+    /// What is there now.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn list(&self) -> Result<BlockList, OutputError> {
+        names(&self.blocks).map(BlockList::of)
+    }
+
+    /// Makes these seeds a part of the sweep: from now on it is not complete without them.
+    ///
+    /// # Errors
+    /// The folder cannot be written to.
+    pub fn want(&self, seeds: &RangeInclusive<u64>) -> Result<(), OutputError> {
+        let path = self.blocks.join(blocks::wanted_name(seeds));
+        create_empty(&path).map(drop)
+    }
+
+    /// Takes the block with these seeds that the fewest have begun, and says how many runs are not done. `None`
+    /// if other threads of this program are at all that is left.
+    ///
+    /// # Errors
+    /// The folder cannot be read or written to.
+    pub fn claim(
+        &self,
+        seeds: &RangeInclusive<u64>,
+    ) -> Result<Option<(BlockClaim<'_>, u64)>, OutputError> {
+        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        loop {
+            let list = self.list()?;
+            for name in list.outdone() {
+                let _ = fs::remove_file(self.blocks.join(name)); // gone already is as good
+            }
+            let mut open = list.open(self.begun.combinations.len(), seeds);
+            let left = open.iter().map(|block| block.runs()).sum();
+            open.retain(|block| !held.contains(block));
+            if open.is_empty() {
+                return Ok(None);
+            }
+            open.sort_by_cached_key(|&block| list.claims(block));
+            for block in open {
+                let path = self.blocks.join(list.free_claim(block));
+                if create_empty(&path)? {
+                    held.push(block);
+                    return Ok(Some((BlockClaim { share: self, path, block }, left)));
+                }
+            }
+        }
+    }
+
+    /// Waits until nobody else writes the results.
+    ///
+    /// # Errors
+    /// The folder cannot be written to, or has no locks.
+    pub fn take_turn(&self) -> Result<MergeTurn<'_>, OutputError> {
+        let path = self.blocks.join(TURN);
+        let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
+        let lock = file.and_then(|file| file.lock().map(|()| file));
+        Ok(MergeTurn { share: self, _lock: lock.map_err(failed("lock", &path))? })
+    }
+
+    /// The sweep of all these blocks, and the files among them that are damaged and were left out.
+    ///
+    /// # Errors
+    /// A file cannot be read or is another sweep's; or a run is there twice, and not the same.
+    pub fn gather(&self, list: &BlockList) -> Result<(Sweep, Vec<PathBuf>), ShareError> {
+        let (mut sweep, mut damaged) = (self.begun.clone(), Vec::new());
+        sweep.seeds = list.seeds_with(&sweep.seeds);
+        for (block, name) in &list.done {
+            let path = self.blocks.join(name);
+            let bytes = fs::read(&path).map_err(failed("read", &path))?;
+            if block.rows_name(&bytes) != *name {
+                damaged.push(path);
+                continue;
+            }
+            let (before, text) = (sweep.rows.len(), String::from_utf8_lossy(&bytes));
+            let taken = take_rows(&mut sweep, &self.first_line(*block), &text, &self.dir);
+            let runs = sweep.rows[before..].iter().map(|row| (row.combination as usize, row.seed));
+            if taken.is_err()
+                || !runs.eq((block.from..=block.until).map(|s| (block.combination, s)))
+            {
+                let why = "is no block of this sweep; remove it".to_string();
+                return Err(ShareError::Other { path, why });
+            }
+        }
+        // Who began at a higher seed has kept the lines of runs that are not the first ones any more.
+        let first = *sweep.seeds.start();
+        for row in sweep.rows.iter_mut().filter(|row| row.seed - first >= LINES_SEEDS_MAX) {
+            row.lines.clear();
+        }
+        sweep.finish();
+        keep_equal_runs_once(&mut sweep.rows)?;
+        Ok((sweep, damaged))
+    }
+
+    fn read(dir: &Path) -> Result<Share, ShareError> {
+        let blocks = dir.join(BLOCKS);
+        let path = blocks.join(BLOCKS_HEAD);
+        let head = fs::read(&path).map_err(failed("read", &path))?;
+        let begun = serde_json::from_slice(&head).map(SweepHeader::sweep).ok().filter(|sweep| {
+            let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
+            let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
+            fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
+        });
+        let Some(begun) = begun else {
+            let why = "is damaged, or of another version of winstorm; name another folder";
+            return Err(ShareError::Other { path, why: why.to_string() });
+        };
+        if let Some(other) = begun.combinations.iter().find(|c| c.version != VERSION) {
+            let why = format!(
+                "holds a sweep of winstorm {}, and this is {VERSION}; use that version, or another folder",
+                other.version
+            );
+            return Err(ShareError::Other { path: dir.to_path_buf(), why });
+        }
+        Ok(Share { dir: dir.to_path_buf(), blocks, begun, held: Mutex::default() })
+    }
+
+    /// How the rows of a block begin: a block that is copied into another sweep is known by it.
+    fn first_line(&self, block: SeedBlock) -> String {
+        let plan = self.begun.combinations.get(block.combination).and_then(|c| c.plan);
+        format!("{{\"version\":\"{VERSION}\",\"plan\":\"{:016x}\"}}\n", plan.unwrap_or_default())
+    }
+}
+
+impl BlockClaim<'_> {
+    /// Whether somebody else has finished the block meanwhile.
+    pub fn is_outdone(&self) -> bool {
+        matches!(self.path.try_exists(), Ok(false))
+    }
+
+    /// Keeps the rows of the first runs of the block, which may be all of them or none.
+    ///
+    /// # Errors
+    /// They cannot be written; nothing of them is left then.
+    pub fn finish(self, rows: &[String]) -> Result<(), OutputError> {
+        let Some(last) = (rows.len() as u64).checked_sub(1) else { return Ok(()) };
+        let block = SeedBlock { until: self.block.from + last, ..self.block };
+        let text = self.share.first_line(block) + &rows.concat();
+        let path = self.share.blocks.join(block.rows_name(text.as_bytes()));
+        let part = self.share.blocks.join(format!("{block}.{}.part", own_word()));
+        let written = RealDisk.write_new(&part, text.as_bytes()).and_then(|()| {
+            match fs::rename(&part, &path) {
+                // Taken away by one who has finished these runs too.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                renamed => renamed,
+            }
+        });
+        written.map_err(|error| {
+            let _ = fs::remove_file(&part); // the first error is the one to tell
+            failed("write", &path)(error)
+        })
+    }
+}
+
+impl Drop for BlockClaim<'_> {
+    fn drop(&mut self) {
+        let mut held = self.share.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.retain(|block| *block != self.block);
+        let _ = fs::remove_file(&self.path); // one that stays is as harmless as that of a killed program
+    }
+}
+
+impl MergeTurn<'_> {
+    /// Whether the results are those of these blocks, with charts of these measures.
+    pub fn is_merged(&self, list: &BlockList, measures: &[String]) -> bool {
+        let stamp = fs::read_to_string(self.share.blocks.join(MERGED));
+        stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures))
+            && self.share.dir.join("summary.json").exists()
+    }
+
+    /// The folder, for new results. Until [`MergeTurn::merged`] the next one who comes writes them again.
+    ///
+    /// # Errors
+    /// As [`Folder::open`].
+    pub fn folder(&self) -> Result<Folder, OutputError> {
+        remove(&self.share.blocks.join(MERGED))?;
+        Folder::open_shared(&self.share.dir)
+    }
+
+    /// Notes that the results are written.
+    ///
+    /// # Errors
+    /// The note cannot be written.
+    pub fn merged(self, list: &BlockList, measures: &[String]) -> Result<(), OutputError> {
+        let path = self.share.blocks.join(MERGED);
+        fs::write(&path, self.stamp(list, measures)).map_err(failed("write", &path))
+    }
+
+    fn stamp(&self, list: &BlockList, measures: &[String]) -> String {
+        let all = (list.seeds_with(&self.share.begun.seeds), &list.done, measures);
+        format!("{:016x}\n", hash_bytes(format!("{all:?}").as_bytes()))
+    }
+}
+
+/// Makes the folder of blocks. No system renames a folder over one that has a file in it.
+fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
+    let _ours = Folder::open_shared(dir)?;
+    let (part, blocks) = (dir.join(format!("{BLOCKS_BEGUN}{}", own_word())), dir.join(BLOCKS));
+    let made = fs::create_dir(&part)
+        .and_then(|()| {
+            RealDisk.write_new(&part.join(BLOCKS_HEAD), RowWriter::head(begun).as_bytes())
+        })
+        .and_then(|()| fs::rename(&part, &blocks));
+    made.map_err(|error| {
+        let _ = fs::remove_dir_all(&part); // the first error is the one to tell
+        failed("write", &blocks)(error)
+    })
+}
+
+/// Drops runs that are there twice, of rows in order. Equal digests are not enough: all of a row must agree.
+fn keep_equal_runs_once(rows: &mut Vec<Row>) -> Result<(), ShareError> {
+    let run = |row: &Row| (row.combination, row.seed);
+    // As text, since the gaps in lines are not a number, and so not equal to themselves.
+    let differ = |a: &Row, b: &Row| run(a) == run(b) && format!("{a:?}") != format!("{b:?}");
+    if let Some([a, b]) = rows.windows(2).find(|pair| differ(&pair[0], &pair[1])) {
+        return Err(ShareError::Differs { seed: a.seed, digests: [a.digest, b.digest] });
+    }
+    rows.dedup_by_key(|row| run(row));
+    Ok(())
+}
+
+/// A word for a temporary name that nobody else has: process ids are all 1 in containers, and machines that
+/// start together have the same time. The standard library takes these keys from the system's chance.
+fn own_word() -> String {
+    format!("{:016x}", RandomState::new().hash_one(0))
+}
+
+/// Creates an empty file; whether this call did.
+fn create_empty(path: &Path) -> Result<bool, OutputError> {
+    match File::create_new(path) {
+        Ok(_) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+        Err(error) => Err(failed("write", path)(error)),
+    }
+}
+
+fn names(dir: &Path) -> Result<Vec<String>, OutputError> {
+    let name = |entry: fs::DirEntry| entry.file_name().to_string_lossy().into_owned();
+    let names = fs::read_dir(dir).and_then(|entries| entries.map(|e| e.map(name)).collect());
+    names.map_err(failed("read", dir))
+}
