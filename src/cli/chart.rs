@@ -30,8 +30,8 @@ pub(super) struct ChartArguments {
     folders: Vec<PathBuf>,
     #[arg(long, value_name = "NAME", help = DRAWN)]
     measure: Vec<String>,
-    /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`, that
-    /// folder.
+    /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`,
+    /// that folder.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// What to print.

@@ -56,8 +56,8 @@ pub(super) struct SweepArguments {
     #[arg(long, value_name = "I/N", requires = "out")]
     shard: Option<String>,
     /// Make the sweep together with all others that are started like this, here or wherever DIR is mounted,
-    /// now or later, also with more seeds. The last one writes tables, report and charts into DIR. Exits with 0
-    /// when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
+    /// now or later, also with more seeds. The last one writes tables, report and charts into DIR. Exits
+    /// with 0 when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
     share: Option<PathBuf>,
     #[arg(long, value_name = "NAME", help = DRAWN)]

@@ -117,8 +117,8 @@ pub fn sweep(
     Ok(sweep)
 }
 
-/// Runs some seeds of one combination of a sweep that [`begin`] gave, one after the other until they end or it
-/// is stopped. `done` is as in [`sweep`].
+/// Runs some seeds of one combination of a sweep that [`begin`] gave, one after the other until they end or
+/// it is stopped. `done` is as in [`sweep`].
 ///
 /// # Errors
 /// As there.

@@ -161,9 +161,7 @@ impl Folder {
             if relative.starts_with(BLOCKS_BEGUN) || relative == BLOCKS && is_shared(&self.dir) {
                 continue;
             }
-            let is_known = || known.iter().any(|known| known.starts_with(&format!("{relative}/")));
-            // One that was killed before it had written any list may have begun files in a folder inside.
-            if is_dir && (is_known() || is_empty(&path)) {
+            if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
                 self.look_through(&format!("{relative}/"), known)?;
             } else if !is_dir && (known.contains(&relative.as_str()) || relative == LIST) {
                 self.old.push(relative);
@@ -175,6 +173,10 @@ impl Folder {
                 }
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
                 self.unfinished.push(path);
+            } else if is_dir && is_empty(&path) {
+                // One that was killed before it had written any list may have begun files here. A folder that
+                // cannot be read, `lost+found` perhaps, is in nobody's way.
+                let _ = self.look_through(&format!("{relative}/"), known);
             } else {
                 let why = format!(
                     "it holds `{relative}`, which winstorm did not write; name another folder, or empty this one"

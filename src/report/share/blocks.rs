@@ -102,8 +102,8 @@ impl BlockList {
 
     /// The runs with these seeds that are not done, in blocks.
     ///
-    /// A block has about a quarter of the root of all runs: it is what a kill loses, and the folder is read once
-    /// for each. Blocks end at multiples of a power of two, so those of different ranges fit into each other.
+    /// A block has about a quarter of the root of all runs: it is what a kill loses, and the folder is read
+    /// once for each. Blocks end at multiples of a power of two, so those of different ranges fit together.
     pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<SeedBlock> {
         let (from, until) = (*seeds.start(), *seeds.end());
         let runs = (until - from).saturating_add(1).saturating_mul(combinations as u64);

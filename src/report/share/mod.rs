@@ -1,7 +1,7 @@
 //! A folder in which any number of programs make one sweep, knowing nothing of each other but its files.
 //!
-//! `blocks/` comes into being whole, with a head that says what is simulated, so of two that begin at the same
-//! moment one wins. Rows get their name there when they are complete, and the name holds their digest.
+//! `blocks/` comes into being whole, with a head that says what is simulated, so of two that begin at the
+//! same moment one is first. Rows get their name there when they are complete; it holds their digest.
 //!
 //! A claim only says "try another block first". Nobody has to know whether its owner lives: when nothing
 //! else is left the block is done once more, and whoever ends first takes all its claims away. So no clock,
@@ -141,8 +141,8 @@ impl Share {
         create_empty(&path).map(drop)
     }
 
-    /// Takes the block with these seeds that the fewest have begun, and says how many runs are not done. `None`
-    /// if other threads of this program are at all that is left.
+    /// Takes the block with these seeds that the fewest have begun, and says how many runs are not done.
+    /// `None` if other threads of this program are at all that is left.
     ///
     /// # Errors
     /// The folder cannot be read or written to.
