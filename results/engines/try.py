@@ -119,7 +119,7 @@ def hyperqueue(shared, task):
     with LocalCluster(str(server)) as cluster, contextlib.ExitStack() as workers:
 
         def worker(name):
-            # A Python process with a LocalCluster in it outlives SIGTERM.
+            # A Python process that has started a worker outlives SIGTERM.
             command = [sys.executable, "-c", WORKER, server, Path(name).resolve()]
             return workers.enter_context(daemon(*command, end=signal.SIGKILL))
 
