@@ -73,6 +73,7 @@ mod scenario_errors;
 mod scenario_files;
 mod scenarios;
 mod several_adapters;
+mod share;
 mod shrink;
 mod store_files;
 mod stores;
