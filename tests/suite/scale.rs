@@ -77,7 +77,7 @@ host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
 #[test]
 fn the_announcement_of_a_server_wakes_servers_and_no_client() {
     let wake_ups = |desks: u32, announces: bool| {
-        let step = r#"set_value = { on = "wins-1", key = 'HKLM\SYSTEM\CurrentControlSet\Services\WINS\Parameters', value = "McastIntvl", data = 2400 }"#;
+        let step = r#"set_registry = { on = "wins-1", key = 'HKLM\SYSTEM\CurrentControlSet\Services\WINS\Parameters', value = "McastIntvl", data = 2400 }"#;
         let plan = lab::plan(&format!(
             r#"
 title = "announcements"
