@@ -4,7 +4,8 @@
 //! backwards (order is of no matter, a bag is sorted when its time has come), chunks of a channel
 //! forwards. Growing by an eighth keeps the free room small; nothing is given back before the end.
 
-use crate::base::{ActorId, Event, EventId, SimTime};
+use crate::base::{ActorId, Event, EventId, SimTime, prefetch};
+use std::ops::Range;
 
 /// Events in a chunk. Sixteen of 24 bytes are exactly six cache lines.
 const CHUNK: usize = 16;
@@ -51,23 +52,37 @@ impl Chunks {
         *bag = place + 1;
     }
 
-    /// The last chunk of a bag that is not empty, and how many events are in it.
+    /// Asks for all of a chunk.
     #[inline(always)]
-    pub fn last(bag: u32) -> (u32, u32) {
-        ((bag - 1) >> BITS, ((bag - 1) & LOW) + 1)
+    pub fn prefetch(&self, chunk: u32) {
+        let events = &self.chunks[chunk as usize];
+        for at in (0..CHUNK).step_by(2) {
+            prefetch(&events[at]);
+        }
     }
 
-    /// The chunk linked from this one, with its events, all sixteen in use.
-    #[inline(always)]
-    pub fn before(&self, chunk: u32) -> Option<(u32, u32)> {
-        let link = self.links[chunk as usize];
-        (link != NONE).then_some((link, CHUNK as u32))
+    /// Lists the chunks of a bag, each with the places in use, and asks for them: a walk over the small links
+    /// is soon done, and the events come from memory side by side.
+    pub fn gather(&self, bag: u32, parts: &mut Vec<Range<u32>>) {
+        let mut end = bag;
+        while end != 0 {
+            let chunk = (end - 1) >> BITS;
+            self.prefetch(chunk);
+            parts.push(chunk << BITS..end);
+            end = self.links[chunk as usize].wrapping_add(1) << BITS;
+        }
     }
 
-    /// The first place of a chunk.
+    /// The events of one part of a bag.
     #[inline(always)]
-    pub fn first_place(chunk: u32) -> u32 {
-        chunk << BITS
+    pub fn part(&self, places: &Range<u32>) -> &[Event] {
+        &self.chunks.as_flattened()[places.start as usize..places.end as usize]
+    }
+
+    /// Gives back the chunk of one part of a bag.
+    #[inline(always)]
+    pub fn release_part(&mut self, places: &Range<u32>) {
+        self.release(places.start >> BITS);
     }
 
     /// Gives a chunk back.

@@ -12,16 +12,19 @@
 
 use super::channels::{Channels, Pushed};
 use super::chunks::{Chunks, NONE};
-use super::ring::{Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
+use super::ring::{BUCKETS, Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
+use super::sort::KeySorter;
 use super::wheel::{TimerWheel, Was};
 use super::{Queue, QueueMemory};
 use crate::base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::Range;
 
 /// Events wanted in a bucket: enough to sort in bulk and to know what comes soon, few enough to stay
 /// in the nearest cache.
-const WANTED: u64 = 64;
+const WANTED_MIN: u64 = 64;
+const WANTED_MAX: u64 = 1024;
 /// The width is left alone while buckets hold from a fourth of what is wanted to four times as many.
 const TOLERANCE: u64 = 4;
 /// A bucket this full is looked at before it is sorted: perhaps it can be cut up.
@@ -57,8 +60,9 @@ pub struct Merged {
     /// Events in the rings and in the run.
     stored: usize,
     /// Chunks of the run, to be released when it is through.
-    run_chunks: Vec<u32>,
+    run_chunks: Vec<Range<u32>>,
     spill: Vec<Contents>,
+    sorter: KeySorter,
     last: u64,
     pace: Pace,
     tuning: Tuning,
@@ -128,6 +132,7 @@ impl Default for Merged {
             stored: 0,
             run_chunks: Vec::new(),
             spill: Vec::new(),
+            sorter: KeySorter::default(),
             last: 0,
             pace: Pace::default(),
             tuning: Tuning::default(),
@@ -276,7 +281,8 @@ impl Queue for Merged {
             fixed_bytes: size_of::<Merged>()
                 + self.rings.bytes()
                 + self.run.capacity() * 8
-                + self.run_chunks.capacity() * 4
+                + self.sorter.bytes()
+                + self.run_chunks.capacity() * size_of::<Range<u32>>()
                 + self.spill.capacity() * size_of::<Contents>(),
         }
     }
@@ -420,8 +426,8 @@ impl Merged {
     }
 
     fn close_run(&mut self) {
-        for chunk in self.run_chunks.drain(..) {
-            self.chunks.release(chunk);
+        for part in self.run_chunks.drain(..) {
+            self.chunks.release_part(&part);
         }
         self.run.clear();
         self.run_at = 0;
@@ -430,17 +436,11 @@ impl Merged {
 
     fn load(&mut self, begin: u64, (bag, first): Contents) {
         self.run_begin = begin;
-        if bag != 0 {
-            let mut part = Some(Chunks::last(bag));
-            while let Some((chunk, count)) = part {
-                let place = Chunks::first_place(chunk);
-                for place in place..place + count {
-                    let time = self.chunks.get(place).time.0;
-                    self.run.push((time - begin) << 32 | u64::from(place));
-                }
-                self.run_chunks.push(chunk);
-                part = self.chunks.before(chunk);
-            }
+        self.chunks.gather(bag, &mut self.run_chunks);
+        for part in &self.run_chunks {
+            let events = self.chunks.part(part).iter().zip(part.clone());
+            let key = |(event, place): (&Event, u32)| (event.time.0 - begin) << 32 | u64::from(place);
+            self.run.extend(events.map(key));
         }
         let run = &mut self.run;
         self.timers.enter_run(first, |timer, time| {
@@ -449,7 +449,7 @@ impl Merged {
     }
 
     fn sort_run(&mut self) {
-        self.run.sort_unstable();
+        self.sorter.sort(&mut self.run, 32 + self.rings.shift());
         let mut at = 1;
         while at < self.run.len() {
             if self.run[at] >> 32 != self.run[at - 1] >> 32 {
@@ -469,23 +469,21 @@ impl Merged {
 
     /// Places anew what came within reach of finer rings.
     fn place_spill(&mut self) {
+        // There is no run meanwhile, so its list of chunks is free.
+        let mut parts = std::mem::take(&mut self.run_chunks);
         while let Some((bag, first)) = self.spill.pop() {
-            if bag != 0 {
-                let mut part = Some(Chunks::last(bag));
-                while let Some((chunk, count)) = part {
-                    part = self.chunks.before(chunk);
-                    let place = Chunks::first_place(chunk);
-                    for place in place..place + count {
-                        let event = *self.chunks.get(place);
-                        self.place_again(event);
-                    }
-                    self.chunks.release(chunk);
+            self.chunks.gather(bag, &mut parts);
+            for part in parts.drain(..) {
+                for place in part.clone() {
+                    self.place_again(*self.chunks.get(place));
                 }
+                self.chunks.release_part(&part);
             }
             if first != NONE {
                 self.timers.respread(first, &mut self.rings);
             }
         }
+        self.run_chunks = parts;
     }
 
     #[inline(always)]
@@ -503,6 +501,12 @@ impl Merged {
         (self.stored + self.timers.counts().1 + self.late.len()) as u64
     }
 
+    /// Events wanted in a bucket: so many that the finest ring holds most of what is pending, because all that
+    /// waits in a coarser one is moved once more.
+    fn wanted_each(&self) -> u64 {
+        (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, WANTED_MAX)
+    }
+
     /// Looks at how full buckets were and changes their width if it is far off.
     fn review(&mut self) {
         let Pace { buckets, executed, times, late, late_together, .. } = self.pace;
@@ -513,11 +517,12 @@ impl Merged {
         let shift = self.rings.shift();
         let buckets = buckets.max(1);
         let (each, times_each) = (executed / buckets, times / buckets);
-        let crowded = late > executed / 4 && late_together / late.max(1) > 2 * WANTED;
-        let wanted = if each < WANTED / TOLERANCE {
-            shift + (WANTED / each.max(1)).ilog2()
-        } else if each > WANTED * TOLERANCE && times_each >= 2 {
-            shift.saturating_sub((each / WANTED).min(times_each).ilog2())
+        let crowded = late > executed / 4 && late_together / late.max(1) > 2 * WANTED_MIN;
+        let wanted_each = self.wanted_each();
+        let wanted = if each < wanted_each / TOLERANCE {
+            shift + (wanted_each / each.max(1)).ilog2()
+        } else if each > wanted_each * TOLERANCE && times_each >= 2 {
+            shift.saturating_sub((each / wanted_each).min(times_each).ilog2())
         } else if crowded && times_each > 4 {
             shift.saturating_sub(2)
         } else {
@@ -540,7 +545,7 @@ impl Merged {
         }
         let offsets = || self.run.iter().map(|key| key >> 32);
         let spread = offsets().max().unwrap_or(0) - offsets().min().unwrap_or(0);
-        let wanted = (spread.saturating_mul(WANTED) / count).max(1).ilog2().max(SHIFT_MIN);
+        let wanted = (spread.saturating_mul(self.wanted_each()) / count).max(1).ilog2().max(SHIFT_MIN);
         if spread == 0 || wanted >= shift {
             return false;
         }

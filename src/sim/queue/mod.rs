@@ -7,6 +7,7 @@ mod chunks;
 mod merged;
 mod reference;
 mod ring;
+mod sort;
 #[cfg(test)]
 mod tests;
 mod wheel;

@@ -1,0 +1,92 @@
+//! Sorting the keys of a bucket by counting.
+//!
+//! Times within a bucket are mostly spread evenly. Dealt out by their highest bits to some more bins than
+//! there are keys, nearly all stand where they belong, and no comparison had to be guessed by the processor.
+
+/// Fewer keys are sorted as fast by comparing.
+const KEYS_MIN: usize = 24;
+/// More keys would want more bins than stay in the cache.
+const KEYS_MAX: usize = 1 << 13;
+/// The most keys in one bin: putting them in order by insertion is quadratic.
+const CLUMP_MAX: u16 = 32;
+
+/// Room for sorting, kept from bucket to bucket.
+#[derive(Default, Debug)]
+pub struct KeySorter {
+    bins: Vec<u16>,
+    dealt: Vec<u64>,
+}
+
+impl KeySorter {
+    /// Sorts keys that are all below 2^`bits`; `bits` is at least 32.
+    pub fn sort(&mut self, keys: &mut [u64], bits: u32) {
+        if !(KEYS_MIN..=KEYS_MAX).contains(&keys.len()) {
+            return keys.sort_unstable();
+        }
+        let bin_bits = keys.len().ilog2() + 2;
+        let bin_of = |key: u64| (key >> (bits - bin_bits)) as usize;
+        self.bins.clear();
+        self.bins.resize(1 << bin_bits, 0);
+        let bins = &mut self.bins[..];
+        for &key in keys.iter() {
+            bins[bin_of(key)] += 1;
+        }
+        if bins.iter().fold(0, |most, &count| most.max(count)) > CLUMP_MAX {
+            return keys.sort_unstable();
+        }
+        let mut before = 0;
+        for bin in bins.iter_mut() {
+            before += std::mem::replace(bin, before);
+        }
+        self.dealt.clear();
+        self.dealt.extend_from_slice(keys);
+        for &key in &self.dealt {
+            let bin = &mut bins[bin_of(key)];
+            keys[usize::from(*bin)] = key;
+            *bin += 1;
+        }
+        sort_by_insertion(keys);
+    }
+
+    /// Bytes held.
+    pub fn bytes(&self) -> usize {
+        self.bins.capacity() * size_of::<u16>() + self.dealt.capacity() * size_of::<u64>()
+    }
+}
+
+/// Sorts keys that are nearly in order. A step of one place, which is most of them, takes no branch.
+fn sort_by_insertion(keys: &mut [u64]) {
+    let mut greatest = keys[0];
+    for next in 1..keys.len() {
+        let key = keys[next].min(greatest);
+        greatest = keys[next].max(greatest);
+        let mut at = next - 1;
+        while at > 0 && keys[at - 1] > key {
+            keys[at] = keys[at - 1];
+            at -= 1;
+        }
+        keys[at] = key;
+    }
+    keys[keys.len() - 1] = greatest;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn keys_are_sorted_however_they_clump(
+            drawn in prop::collection::vec(any::<u64>(), 0..600),
+            bits in 32u32..=64,
+            unused in 0u32..12,
+        ) {
+            let mut keys: Vec<u64> = drawn.iter().map(|key| key >> (64 - bits + unused)).collect();
+            let mut expected = keys.clone();
+            expected.sort_unstable();
+            KeySorter::default().sort(&mut keys, bits);
+            prop_assert_eq!(keys, expected);
+        }
+    }
+}
