@@ -5,6 +5,7 @@
 mod bytes;
 mod digest;
 mod fork;
+mod large_pages;
 mod machine;
 mod prefetch;
 mod profile;
@@ -18,6 +19,7 @@ mod visible;
 pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
 pub use digest::{Digest, hash_bytes, hash_path};
 pub use fork::{Fork, FreshChance};
+pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::prefetch;
 pub(crate) use profile::profile;

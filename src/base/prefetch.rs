@@ -1,4 +1,4 @@
-//! A hint to the cache, the one place of the program that needs `unsafe`.
+//! A hint to the cache, one of the two places of the program that need `unsafe`.
 //!
 //! With a hundred thousand hosts an event waits for its target, its packet and its lane longer than it runs.
 //! Reading them ahead (`black_box`) makes those waits overlap, but a read has to complete before the

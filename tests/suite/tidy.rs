@@ -192,7 +192,10 @@ const BANNED: [Ban; 12] = [
     Ban {
         word: "unsafe",
         why: "nothing here is worth it without a benchmark",
-        allowed: &[("base/prefetch.rs", "a hint to the cache: results/net-2026-11-22")],
+        allowed: &[
+            ("base/prefetch.rs", "a hint to the cache: results/net-2026-11-22"),
+            ("base/large_pages.rs", "a hint to the system: results/kernel-2026-12-25"),
+        ],
     },
 ];
 
