@@ -14,6 +14,7 @@ use super::queue::{Merged, Queue, QueueMemory};
 use super::trace::{Dispatched, Observer};
 use crate::base::{
     ActorId, ChannelId, Digest, Event, EventId, Scheduler, SimDuration, SimTime, TimerId, prefetch,
+    reserve_in_large_pages,
 };
 
 /// The event loop of a run.
@@ -91,7 +92,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         let index = self.lanes.len() as u32;
         assert!(index < EventId::LANE_MAX, "at most {} actors", EventId::LANE_MAX);
         if self.lanes.len() == self.lanes.capacity() {
-            self.lanes.reserve_exact(64 + self.lanes.len() / 2);
+            reserve_in_large_pages(&mut self.lanes, 64 + index as usize / 2);
         }
         self.lanes.push(Lane { next: EventId::new(ActorId(index), 0), digest: Digest::default() });
         ActorId(index)
@@ -150,12 +151,16 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         let mut left = count;
         while left > 0 {
             let (lanes, shown) = (&self.lanes, &*world);
-            let popped = self.queue.pop(end, |upcoming| {
-                if let Some(lane) = lanes.get(upcoming.target.0 as usize) {
-                    prefetch(lane);
-                }
-                shown.prefetch(upcoming);
-            });
+            let popped = self.queue.pop(
+                end,
+                #[inline(always)]
+                |upcoming| {
+                    if let Some(lane) = lanes.get(upcoming.target.0 as usize) {
+                        prefetch(lane);
+                    }
+                    shown.prefetch(upcoming);
+                },
+            );
             let Some(event) = popped else { break };
             self.dispatch(event, world, observer);
             left -= 1;

@@ -6,13 +6,19 @@
 //! One that has to overtake a few others moves up among the last of its channel; if it would have to go
 //! further it is refused.
 
-use super::chunks::Chunks;
-use crate::base::{ChannelId, Event, SimDuration};
+use super::fifo::EventFifo;
+use crate::base::{ChannelId, Event, SimDuration, prefetch};
 
-/// How far behind the head of a channel events are announced as upcoming.
-const AHEAD: u32 = 8;
+/// How far behind the head of a channel events are announced as upcoming: long enough for memory.
+const AHEAD: usize = 16;
 
-/// What so few events need stays in the cache: announcing them costs more than it saves.
+/// The same while few are under way. What they need is in the second cache, and must stay in the small first.
+const AHEAD_CACHED: usize = 2;
+
+/// How many events one may overtake.
+const OVERTAKEN_MAX: usize = 16;
+
+/// What so few events need stays in the second cache.
 const CACHED: usize = 2048;
 
 /// Time and id: what orders events.
@@ -31,30 +37,27 @@ pub struct Channels {
     events: usize,
 }
 
-/// Where [`Channels::push`] put an event.
+/// Where [`Channels::push`] or [`Channels::overtake`] put an event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Pushed {
     /// It is the head of its channel.
     First,
     /// It is behind others.
     Behind,
-    /// Nowhere: it would have to overtake too many.
+    /// Nowhere: it would have to overtake others, or too many.
     OutOfOrder,
 }
 
 #[derive(Debug)]
 struct QueueChannel {
     delay: SimDuration,
-    head: u32,
-    tail: u32,
-    /// The key of the last event, if there is one.
-    last: OrderKey,
+    events: EventFifo,
 }
 
 impl Channels {
     /// Makes a channel.
     pub fn add(&mut self, delay: SimDuration) -> ChannelId {
-        self.channels.push(QueueChannel { delay, head: 0, tail: 0, last: NOTHING });
+        self.channels.push(QueueChannel { delay, events: EventFifo::default() });
         let leaves = self.channels.len().next_power_of_two();
         if self.heads.len() < 2 * leaves {
             let old = self.heads.len() / 2;
@@ -72,39 +75,42 @@ impl Channels {
         self.channels[channel.0 as usize].delay
     }
 
-    /// Adds an event to a channel: at its end, or before those of the same time with greater ids.
+    /// Adds an event at the end of a channel, if that is its place.
     #[inline(always)]
-    pub fn push(&mut self, channel: ChannelId, event: Event, chunks: &mut Chunks) -> Pushed {
-        let queue = &mut self.channels[channel.0 as usize];
-        let key = (event.time.0, event.id.0);
-        if queue.tail != 0 {
-            if queue.last > key {
-                return self.overtake(channel, event, chunks);
-            }
-            queue.last = key;
-            chunks.push_back(&mut queue.head, &mut queue.tail, event);
-            self.events += 1;
+    pub fn push(&mut self, channel: ChannelId, event: Event) -> Pushed {
+        let queue = &mut self.channels[channel.0 as usize].events;
+        let before = queue.len();
+        if before > 0 && whole(key_of(queue.at(before - 1))) > whole(key_of(&event)) {
+            return Pushed::OutOfOrder;
+        }
+        queue.push(event);
+        self.events += 1;
+        if before > CACHED {
+            // A long circle has left the cache when it comes round.
+            prefetch(queue.at(before + AHEAD));
+        }
+        if before > 0 {
             return Pushed::Behind;
         }
-        queue.last = key;
-        chunks.push_back(&mut queue.head, &mut queue.tail, event);
-        self.events += 1;
-        self.set_head(channel.0, key);
+        self.set_head(channel.0, key_of(&event));
         Pushed::First
     }
 
-    /// Puts an event before the last of its channel, if its place is in the same chunk.
-    #[cold]
-    fn overtake(&mut self, channel: ChannelId, event: Event, chunks: &mut Chunks) -> Pushed {
-        let queue = &mut self.channels[channel.0 as usize];
-        let Some(place) = chunks.insert_near_back(&mut queue.head, &mut queue.tail, event) else {
+    /// Puts an event before the last of its channel, if its place is near the end.
+    pub fn overtake(&mut self, channel: ChannelId, event: Event) -> Pushed {
+        let queue = &mut self.channels[channel.0 as usize].events;
+        let near = (0..queue.len()).rev().take(OVERTAKEN_MAX + 1);
+        let overtaken = near.take_while(|&at| key_of(queue.at(at)) > key_of(&event)).count();
+        if overtaken > OVERTAKEN_MAX {
             return Pushed::OutOfOrder;
-        };
+        }
+        let place = queue.len() - overtaken;
+        queue.insert(place, event);
         self.events += 1;
-        if place != queue.head {
+        if place > 0 {
             return Pushed::Behind;
         }
-        self.set_head(channel.0, (event.time.0, event.id.0));
+        self.set_head(channel.0, key_of(&event));
         Pushed::First
     }
 
@@ -116,21 +122,18 @@ impl Channels {
 
     /// Takes the earliest event out; there must be one.
     #[inline(always)]
-    pub fn pop(&mut self, chunks: &mut Chunks, mut touch: impl FnMut(&Event)) -> Event {
+    pub fn pop(&mut self, mut touch: impl FnMut(&Event)) -> Event {
         let channel = self.heads[1].1;
-        let queue = &mut self.channels[channel as usize];
-        let event = chunks.pop_front(&mut queue.head, &mut queue.tail);
+        let queue = &mut self.channels[channel as usize].events;
+        let event = queue.pop();
         self.events -= 1;
-        let mut key = NOTHING;
-        if queue.tail != 0 {
-            let next = chunks.get(queue.head);
-            key = (next.time.0, next.id.0);
-            if self.events > CACHED
-                && let Some(upcoming) = chunks.peek_ahead(queue.head, queue.tail, AHEAD)
-            {
-                touch(upcoming);
-            }
+        // The processor's own reading ahead does not keep up with a circle that has left the cache.
+        prefetch(queue.at(2 * AHEAD));
+        let ahead = if self.events > CACHED { AHEAD } else { AHEAD_CACHED };
+        if queue.len() > ahead {
+            touch(queue.at(ahead));
         }
+        let key = if queue.len() > 0 { key_of(queue.at(0)) } else { NOTHING };
         self.set_head(channel, key);
         event
     }
@@ -161,11 +164,21 @@ impl Channels {
         self.events
     }
 
+    /// Bytes held for the events.
+    pub fn event_bytes(&self) -> usize {
+        self.channels.iter().map(|channel| channel.events.bytes()).sum()
+    }
+
     /// Bytes held, without the events.
     pub fn bytes(&self) -> usize {
         self.channels.capacity() * size_of::<QueueChannel>()
             + self.heads.capacity() * size_of::<(OrderKey, u32)>()
     }
+}
+
+#[inline(always)]
+fn key_of(event: &Event) -> OrderKey {
+    (event.time.0, event.id.0)
 }
 
 /// A key as one number: compared without a branch, which would be mispredicted half of the time.

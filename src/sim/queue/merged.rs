@@ -1,17 +1,19 @@
 //! The store that runs use: rings of unsorted buckets, channels, and timers linked into the same rings.
 //!
 //! Nothing is sorted before its bucket is next. Then the bucket becomes the run: one 64-bit key an event
-//! (time within the bucket, place), sorted in bulk; ties of time are ordered by id. What is scheduled
+//! (time within the bucket, place), sorted by counting; ties of time are ordered by id. What is scheduled
 //! into the bucket while it runs is late and goes to small heaps. The next event is the least of the
 //! run's, the late events', the late timers' and the channels' heads; the last three are summed up in one
 //! remembered key, so that the usual case is a single comparison.
 //!
-//! The width of buckets follows what was executed, never what is pending: a million far timers and one
-//! near event do not widen it. It changes only when as many events were executed (or came late) as
+//! The width of buckets follows what was executed; what is pending only says, within bounds, how many events
+//! a bucket should hold. So a million far timers and one near event do not widen it for ever.
+//! It changes only when as many events were executed (or came late) as
 //! are pending, so that moving everything costs a constant share.
 
 use super::channels::{Channels, Pushed};
-use super::chunks::{Chunks, NONE};
+use super::chunks::Chunks;
+use super::fifo::EventFifo;
 use super::ring::{BUCKETS, Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
 use super::sort::KeySorter;
 use super::wheel::{TimerWheel, Was};
@@ -21,10 +23,10 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::ops::Range;
 
-/// Events wanted in a bucket: enough to sort in bulk and to know what comes soon, few enough to stay
-/// in the nearest cache.
+/// Fewest events wanted in a bucket: enough to sort in bulk and to know what comes soon.
 const WANTED_MIN: u64 = 64;
-const WANTED_MAX: u64 = 1024;
+/// Most events wanted in a bucket: few enough to stay in the second cache.
+const WANTED_MAX: u64 = 4096;
 /// The width is left alone while buckets hold from a fourth of what is wanted to four times as many.
 const TOLERANCE: u64 = 4;
 /// A bucket this full is looked at before it is sorted: perhaps it can be cut up.
@@ -36,6 +38,8 @@ const SHIFT_FIRST: u32 = 20;
 /// How far ahead events of the run are announced: long enough for what they need to come from memory, and
 /// no more at once than a processor can wait for.
 const AHEAD: usize = 16;
+/// Events that are put into their buckets together.
+const FRESH_MAX: usize = 64;
 /// In a key of the run: a timer, not an event.
 const TIMER: u32 = 1 << 31;
 
@@ -57,7 +61,10 @@ pub struct Merged {
     timers: TimerWheel,
     channels: Channels,
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
-    /// Events in the rings and in the run.
+    /// Events on their way into the rings. The bucket of an event is known late in its dispatch, and writing
+    /// there at once was measured to hold up the next dispatch; the end of this list is known early.
+    fresh: EventFifo,
+    /// Events that are fresh, in the rings or in the run.
     stored: usize,
     /// Chunks of the run, to be released when it is through.
     run_chunks: Vec<Range<u32>>,
@@ -65,6 +72,8 @@ pub struct Merged {
     sorter: KeySorter,
     last: u64,
     pace: Pace,
+    /// The most events wanted in a bucket. It only falls, so that the width does not swing.
+    wanted_most: u64,
     tuning: Tuning,
 }
 
@@ -129,12 +138,14 @@ impl Default for Merged {
             timers: TimerWheel::default(),
             channels: Channels::default(),
             late: BinaryHeap::new(),
+            fresh: EventFifo::default(),
             stored: 0,
             run_chunks: Vec::new(),
             spill: Vec::new(),
             sorter: KeySorter::default(),
             last: 0,
             pace: Pace::default(),
+            wanted_most: WANTED_MAX,
             tuning: Tuning::default(),
         }
     }
@@ -148,8 +159,10 @@ impl Queue for Merged {
         } else {
             self.stored += 1;
             self.horizon = self.horizon.min(event.time.0);
-            let place = self.rings.place(event.time.0);
-            self.chunks.push(self.rings.bag(place), event);
+            if self.fresh.len() == FRESH_MAX {
+                self.place_fresh();
+            }
+            self.fresh.push(event);
         }
     }
 
@@ -164,10 +177,12 @@ impl Queue for Merged {
 
     #[inline(always)]
     fn push_on(&mut self, channel: ChannelId, event: Event) {
-        match self.channels.push(channel, event, &mut self.chunks) {
+        match self.channels.push(channel, event) {
             Pushed::First => self.offer(event.time.0, event.id.0, EventSource::Channel),
             Pushed::Behind => {}
-            Pushed::OutOfOrder => self.push(event),
+            Pushed::OutOfOrder => {
+                self.push_out_of_order(channel, event.time, event.id, event.target, event.payload)
+            }
         }
     }
 
@@ -230,12 +245,12 @@ impl Queue for Merged {
                 return None;
             }
             self.announce(&mut touch);
-            self.timers.scout();
             self.run_at += 1;
             let what = key as u32;
             let event = if what & TIMER == 0 {
                 self.stored -= 1;
-                *self.chunks.get(what)
+                let &Event { time, id, target, payload } = self.chunks.get(what);
+                Event { time, id, target, payload }
             } else {
                 match self.timers.fire(what & !TIMER) {
                     Some(event) => event,
@@ -272,7 +287,9 @@ impl Queue for Merged {
         let (timers, timers_armed) = self.timers.counts();
         QueueMemory {
             events: self.stored + self.late.len() + self.channels.events(),
-            event_bytes: self.chunks.bytes() + self.late.capacity() * 24,
+            event_bytes: self.chunks.bytes()
+                + self.channels.event_bytes()
+                + self.late.capacity() * 24,
             timers,
             timers_armed,
             timer_bytes: self.timers.bytes(),
@@ -282,6 +299,7 @@ impl Queue for Merged {
                 + self.rings.bytes()
                 + self.run.capacity() * 8
                 + self.sorter.bytes()
+                + self.fresh.bytes()
                 + self.run_chunks.capacity() * size_of::<Range<u32>>()
                 + self.spill.capacity() * size_of::<Contents>(),
         }
@@ -295,6 +313,26 @@ impl Merged {
         self.late.push(Reverse((event.time.0, event.id.0, event.target.0, event.payload)));
         self.offer(event.time.0, event.id.0, EventSource::Event);
         self.came_late();
+    }
+
+    /// Takes the event in parts: as a whole it would be put together on the stack for every push, and read back
+    /// in wider pieces than it was written, which stalls.
+    #[cold]
+    #[inline(never)]
+    fn push_out_of_order(
+        &mut self,
+        channel: ChannelId,
+        time: SimTime,
+        id: EventId,
+        target: ActorId,
+        payload: u32,
+    ) {
+        let event = Event { time, id, target, payload };
+        match self.channels.overtake(channel, event) {
+            Pushed::First => self.offer(time.0, id.0, EventSource::Channel),
+            Pushed::Behind => {}
+            Pushed::OutOfOrder => self.push(event),
+        }
     }
 
     /// How the store has tuned itself so far.
@@ -335,11 +373,13 @@ impl Merged {
         }
         if self.side.source == EventSource::Channel {
             self.last = self.side.time;
-            let event = self.channels.pop(&mut self.chunks, touch);
+            let event = self.channels.pop(touch);
             self.look_aside();
             return Some(event);
         }
-        self.pop_late()
+        // Taken apart, or every event of `pop` would go through the memory in which this one comes.
+        let Event { time, id, target, payload } = self.pop_late()?;
+        Some(Event { time, id, target, payload })
     }
 
     /// Takes out the least of what is late.
@@ -399,6 +439,7 @@ impl Merged {
     #[inline(never)]
     fn open_next(&mut self, end: SimTime) -> bool {
         self.close_run();
+        self.place_fresh();
         if self.pace.executed >= REVIEW_MIN {
             self.review();
         }
@@ -416,12 +457,21 @@ impl Merged {
                         continue;
                     }
                     self.horizon = self.rings.opened_up_to();
-                    self.timers.scout_from(self.rings.next_list());
                     self.sort_run();
                     self.pace.buckets += 1;
                     return true;
                 }
             }
+        }
+    }
+
+    /// Puts the fresh events into their buckets, none of which has been opened since.
+    #[inline(never)]
+    fn place_fresh(&mut self) {
+        while self.fresh.len() > 0 {
+            let event = self.fresh.pop();
+            let place = self.rings.place(event.time.0);
+            self.chunks.push(self.rings.bag(place), event);
         }
     }
 
@@ -434,16 +484,17 @@ impl Merged {
         self.announced = 0;
     }
 
-    fn load(&mut self, begin: u64, (bag, first): Contents) {
+    fn load(&mut self, begin: u64, (bag, strands): Contents) {
         self.run_begin = begin;
         self.chunks.gather(bag, &mut self.run_chunks);
         for part in &self.run_chunks {
             let events = self.chunks.part(part).iter().zip(part.clone());
-            let key = |(event, place): (&Event, u32)| (event.time.0 - begin) << 32 | u64::from(place);
+            let key =
+                |(event, place): (&Event, u32)| (event.time.0 - begin) << 32 | u64::from(place);
             self.run.extend(events.map(key));
         }
         let run = &mut self.run;
-        self.timers.enter_run(first, |timer, time| {
+        self.timers.enter_run(strands, |timer, time| {
             run.push((time - begin) << 32 | u64::from(timer | TIMER));
         });
     }
@@ -470,8 +521,9 @@ impl Merged {
     /// Places anew what came within reach of finer rings.
     fn place_spill(&mut self) {
         // There is no run meanwhile, so its list of chunks is free.
+        debug_assert!(self.run_chunks.is_empty());
         let mut parts = std::mem::take(&mut self.run_chunks);
-        while let Some((bag, first)) = self.spill.pop() {
+        while let Some((bag, strands)) = self.spill.pop() {
             self.chunks.gather(bag, &mut parts);
             for part in parts.drain(..) {
                 for place in part.clone() {
@@ -479,9 +531,7 @@ impl Merged {
                 }
                 self.chunks.release_part(&part);
             }
-            if first != NONE {
-                self.timers.respread(first, &mut self.rings);
-            }
+            self.timers.respread(strands, &mut self.rings);
         }
         self.run_chunks = parts;
     }
@@ -504,7 +554,7 @@ impl Merged {
     /// Events wanted in a bucket: so many that the finest ring holds most of what is pending, because all that
     /// waits in a coarser one is moved once more.
     fn wanted_each(&self) -> u64 {
-        (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, WANTED_MAX)
+        (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
     }
 
     /// Looks at how full buckets were and changes their width if it is far off.
@@ -518,6 +568,10 @@ impl Merged {
         let buckets = buckets.max(1);
         let (each, times_each) = (executed / buckets, times / buckets);
         let crowded = late > executed / 4 && late_together / late.max(1) > 2 * WANTED_MIN;
+        if late > executed / 4 {
+            // Short delays: a wider bucket would only send more of them through the late heaps.
+            self.wanted_most = (each / TOLERANCE).clamp(WANTED_MIN, self.wanted_most);
+        }
         let wanted_each = self.wanted_each();
         let wanted = if each < wanted_each / TOLERANCE {
             shift + (wanted_each / each.max(1)).ilog2()
@@ -545,7 +599,8 @@ impl Merged {
         }
         let offsets = || self.run.iter().map(|key| key >> 32);
         let spread = offsets().max().unwrap_or(0) - offsets().min().unwrap_or(0);
-        let wanted = (spread.saturating_mul(self.wanted_each()) / count).max(1).ilog2().max(SHIFT_MIN);
+        let wanted =
+            (spread.saturating_mul(self.wanted_each()) / count).max(1).ilog2().max(SHIFT_MIN);
         if spread == 0 || wanted >= shift {
             return false;
         }
@@ -597,6 +652,7 @@ impl Merged {
             }
         }
         self.close_run();
+        self.place_fresh();
         let late = std::mem::take(&mut self.late);
         self.timers.take_late(&mut run_timers);
         self.rings.take_all(&mut self.spill);

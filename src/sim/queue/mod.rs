@@ -4,6 +4,7 @@
 
 mod channels;
 mod chunks;
+mod fifo;
 mod merged;
 mod reference;
 mod ring;

@@ -1,7 +1,7 @@
-//! Time cut into buckets: rings of 4,096 buckets, each ring 256 times coarser than the one below.
+//! Time cut into buckets: rings of 512 buckets, each ring 64 times coarser than the one below.
 //!
-//! A bucket is a bag of events and a list of timers, neither in any order. The finest ring reaches at least
-//! 3,840 buckets ahead of the one opened last; what comes later waits in a coarser ring and moves down
+//! A bucket is a bag of events and some lists of timers, none in any order. The finest ring reaches at least
+//! 448 buckets ahead of the one opened last; what comes later waits in a coarser ring and moves down
 //! once as the finer ring's end passes it. Bit maps find the next bucket in use, so empty time costs
 //! nothing, and a store with few events stays small: coarse rings are made when first needed.
 
@@ -20,11 +20,21 @@ pub const SHIFT_MIN: u32 = 2;
 /// Widest bucket: 4.3 s, so that a time within a bucket fits 32 bits.
 pub const SHIFT_MAX: u32 = 32;
 
+/// Lists of timers in a bucket. Along one list each timer is waited for before the next is known; several
+/// are walked side by side.
+pub const STRANDS: usize = 8;
+
+/// The first timer of each list of a bucket.
+pub type Strands = [u32; STRANDS];
+
+/// A bucket without timers.
+pub const NO_STRANDS: Strands = [NONE; STRANDS];
+
 /// One ring.
 #[derive(Debug)]
 pub struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
-    lists: Box<[u32; BUCKETS as usize]>,
+    lists: Box<[Strands; BUCKETS as usize]>,
     words: [u64; WORDS],
     summary: u64,
     /// The first bucket number, counted from time zero, that this ring does not hold.
@@ -48,14 +58,14 @@ pub struct RingPlace {
     pub index: usize,
 }
 
-/// The contents of a bucket: its bag and its list.
-pub type Contents = (u32, u32);
+/// The contents of a bucket: its bag and its lists.
+pub type Contents = (u32, Strands);
 
 impl RingLevel {
     fn new(end: u64) -> RingLevel {
         RingLevel {
             bags: Box::new([0; BUCKETS as usize]),
-            lists: Box::new([NONE; BUCKETS as usize]),
+            lists: Box::new([NO_STRANDS; BUCKETS as usize]),
             words: [0; WORDS],
             summary: 0,
             end,
@@ -100,8 +110,17 @@ impl RingLevel {
 
     fn take(&mut self, index: usize) -> Contents {
         self.unmark(index);
-        (std::mem::take(&mut self.bags[index]), std::mem::replace(&mut self.lists[index], NONE))
+        (
+            std::mem::take(&mut self.bags[index]),
+            std::mem::replace(&mut self.lists[index], NO_STRANDS),
+        )
     }
+}
+
+/// The list that a timer belongs to. By a hash: a world numbers the timers of one kind at a fixed stride.
+#[inline(always)]
+fn strand_of(timer: u32) -> usize {
+    (timer.wrapping_mul(0x9E37_79B9) >> (32 - STRANDS.ilog2())) as usize
 }
 
 fn end_above(next: u64) -> u64 {
@@ -173,21 +192,21 @@ impl Rings {
         &mut level.bags[index]
     }
 
-    /// Puts a timer first in the list of a bucket; returns the one that was first.
+    /// Puts a timer first in its list of a bucket; returns the one that was first.
     #[inline(always)]
     pub fn replace_first(&mut self, place: RingPlace, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
         level.mark(place.index);
-        std::mem::replace(&mut level.lists[place.index & MASK], timer)
+        std::mem::replace(&mut level.lists[place.index & MASK][strand_of(timer)], timer)
     }
 
-    /// Says who is first in the list of a bucket now that the first has left.
+    /// Says who is first in a list of a bucket now that the first has left.
     #[inline(always)]
-    pub fn set_first(&mut self, place: RingPlace, timer: u32) {
+    pub fn set_first(&mut self, place: RingPlace, left: u32, timer: u32) {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
-        level.lists[index] = timer;
-        if timer == NONE && level.bags[index] == 0 {
+        level.lists[index][strand_of(left)] = timer;
+        if timer == NONE && level.bags[index] == 0 && level.lists[index] == NO_STRANDS {
             level.unmark(index);
         }
     }
@@ -216,13 +235,6 @@ impl Rings {
             return Opened::Moved;
         }
         Opened::Nothing(u64::MAX)
-    }
-
-    /// The first timer of the next bucket in use, if that is one of the finest.
-    pub fn next_list(&self) -> u32 {
-        let finest = &self.levels[0];
-        let next = finest.next_used(self.next, finest.end);
-        next.map_or(NONE, |number| finest.lists[number as usize & MASK])
     }
 
     /// Takes the contents of every bucket.
@@ -277,7 +289,7 @@ impl Rings {
     /// Bytes held.
     pub fn bytes(&self) -> usize {
         self.levels.capacity() * size_of::<RingLevel>()
-            + self.levels.len() * 2 * size_of::<[u32; BUCKETS as usize]>()
+            + self.levels.len() * BUCKETS as usize * size_of::<Contents>()
     }
 }
 

@@ -6,7 +6,7 @@
 /// Fewer keys are sorted as fast by comparing.
 const KEYS_MIN: usize = 24;
 /// More keys would want more bins than stay in the cache.
-const KEYS_MAX: usize = 1 << 13;
+const KEYS_MAX: usize = 1 << 14;
 /// The most keys in one bin: putting them in order by insertion is quadratic.
 const CLUMP_MAX: u16 = 32;
 

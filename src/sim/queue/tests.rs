@@ -245,6 +245,40 @@ fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
 }
 
 #[test]
+fn short_delays_among_many_far_timers_do_not_make_the_width_swing() {
+    // So much is pending that wide buckets are wanted, and in wide ones all 300 near events would be late.
+    fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
+        move |event: &Event, kernel: &mut Engine<Q>| {
+            let delay = 1 + mix(event.id.0) % 1_000_000;
+            kernel.schedule(event.time + SimDuration(delay), event.target, 0);
+        }
+    }
+    let fast = driven::<Merged, _>(150_000, 300, 1_500_000, law());
+    let tuning = fast.queue().tuning();
+    assert!(tuning.rebuilds <= 4, "rebuilt {} times", tuning.rebuilds);
+}
+
+#[test]
+fn a_long_channel_keeps_the_order_of_ties() {
+    // Lanes in no order send at the same instants: some overtake a few in the channel, some too many.
+    fn digest<Q: Queue>() -> u64 {
+        let mut kernel = Engine::<Q>::new();
+        let channel = kernel.new_channel(SimDuration(1000));
+        for i in 0..5000 {
+            let actor = kernel.add_actor();
+            kernel.set_lane(actor);
+            kernel.schedule(SimTime(mix(i) % 200), actor, 0);
+        }
+        let mut law = Law(|event: &Event, kernel: &mut Engine<Q>| {
+            kernel.schedule_on(channel, ActorId((mix(event.id.0) % 5000) as u32), 0);
+        });
+        kernel.run_some(SimTime::MAX, 50_000, &mut law);
+        kernel.digest()
+    }
+    assert_eq!(digest::<Merged>(), digest::<Reference>());
+}
+
+#[test]
 fn memory_stays_within_its_bounds() {
     let mut kernel = Engine::<Merged>::new();
     const COUNT: u32 = 200_000;

@@ -1,12 +1,12 @@
 //! Timers: slots that link themselves into the buckets of the rings, and really leave when cancelled.
 //!
-//! A slot is 32 bytes and is all that a timer ever takes. Armed, it is in one of three places: in the
+//! A slot is 32 bytes and is all that a timer ever takes. Armed, it is in one of three places: in a
 //! list of a bucket, in the run (the bucket being dispatched, which has sorted keys of its own), or,
 //! when its deadline falls into a bucket already open, in a heap that knows its position in it.
 
 use super::chunks::NONE;
-use super::ring::{BUCKETS, RingPlace, Rings};
-use crate::base::{ActorId, Event, EventId, SimTime, TimerId, prefetch};
+use super::ring::{BUCKETS, RingPlace, Rings, STRANDS, Strands};
+use crate::base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve_in_large_pages};
 
 const IDLE: u32 = u32::MAX;
 const IN_RUN: u32 = u32::MAX - 1;
@@ -22,8 +22,6 @@ pub struct TimerWheel {
     slots: Vec<WheelSlot>,
     armed: usize,
     late: Vec<Late>,
-    /// The timer of the next bucket's list that was asked for last.
-    scout: u32,
 }
 
 #[derive(Debug)]
@@ -59,7 +57,7 @@ impl TimerWheel {
         let count = self.slots.len();
         assert!(count < TIMERS_MAX, "2^31 timers");
         if count == self.slots.capacity() {
-            self.slots.reserve_exact(64 + count / 8);
+            reserve_in_large_pages(&mut self.slots, 64 + count / 8);
         }
         self.slots.push(WheelSlot { time: 0, id: 0, target, payload, previous: IDLE, next: NONE });
         TimerId(count as u32)
@@ -131,7 +129,7 @@ impl TimerWheel {
         if previous & FIRST == 0 {
             self.slots[previous as usize].next = next;
         } else {
-            rings.set_first(decode(previous), next);
+            rings.set_first(decode(previous), timer, next);
         }
         Was::Linked
     }
@@ -142,41 +140,40 @@ impl TimerWheel {
         (slot.previous != IDLE).then_some(SimTime(slot.time))
     }
 
-    /// Begins to ask for the timers of a list ahead of its time: walked at once, each would be waited for.
-    pub fn scout_from(&mut self, first: u32) {
-        self.scout = first;
-    }
-
-    /// Goes on by one timer. A list that has changed meanwhile may lead anywhere; that only wastes the hint.
+    /// Walks the lists of a bucket that was opened: its timers are in the run now.
     #[inline(always)]
-    pub fn scout(&mut self) {
-        if let Some(slot) = self.slots.get(self.scout as usize) {
-            self.scout = slot.next;
-            if let Some(next) = self.slots.get(slot.next as usize) {
-                prefetch(next);
-            }
-        }
-    }
-
-    /// Walks the list of a bucket that was opened: its timers are in the run now.
-    #[inline(always)]
-    pub fn enter_run(&mut self, first: u32, mut each: impl FnMut(u32, u64)) {
-        let mut timer = first;
-        while timer != NONE {
-            let slot = &mut self.slots[timer as usize];
+    pub fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
+        self.walk(strands, |wheel, timer| {
+            let slot = &mut wheel.slots[timer as usize];
             slot.previous = IN_RUN;
             each(timer, slot.time);
-            timer = slot.next;
-        }
+        });
     }
 
-    /// Walks the list of a bucket that was taken down and places its timers anew.
-    pub fn respread(&mut self, first: u32, rings: &mut Rings) {
-        let mut timer = first;
-        while timer != NONE {
-            let next = self.slots[timer as usize].next;
-            self.relink(timer, rings);
-            timer = next;
+    /// Walks the lists of a bucket that was taken down and places its timers anew.
+    pub fn respread(&mut self, strands: Strands, rings: &mut Rings) {
+        self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
+    }
+
+    /// Visits the timers of these lists, one of each in turn, so that the next of a list is on its way from
+    /// memory while the others have theirs.
+    #[inline(always)]
+    fn walk(&mut self, strands: Strands, mut visit: impl FnMut(&mut Self, u32)) {
+        let (mut heads, mut count) = ([NONE; STRANDS], 0);
+        for first in strands {
+            heads[count] = first;
+            count += usize::from(first != NONE);
+        }
+        while count > 0 {
+            for at in 0..std::mem::take(&mut count) {
+                let timer = heads[at];
+                let next = self.slots[timer as usize].next;
+                // Without a branch: where a list ends cannot be guessed.
+                prefetch(&self.slots[if next == NONE { timer } else { next } as usize]);
+                heads[count] = next;
+                count += usize::from(next != NONE);
+                visit(self, timer);
+            }
         }
     }
 
