@@ -4,6 +4,7 @@
 //! hosts costs a few kilobytes and a full /16 four bytes an address.
 
 use super::topology::SubnetId;
+use crate::base::prefetch;
 use std::fmt;
 use std::net::Ipv4Addr;
 
@@ -91,7 +92,7 @@ impl PrefixTable {
     }
 
     /// The subnet an address lies in.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find(&self, address: u32) -> Option<SubnetId> {
         let networks = &self.networks[..];
         let before = if networks.len() <= SCANNED_MAX {
@@ -125,6 +126,15 @@ impl AddressTable {
             return None;
         }
         self.slots[(page - 1) * PAGE + offset % PAGE].checked_sub(1)
+    }
+
+    /// Asks for the entry of an address.
+    #[inline(always)]
+    pub(super) fn prefetch(&self, offset: u32) {
+        let offset = offset as usize;
+        if let Some(&page @ 1..) = self.pages.get(offset / PAGE) {
+            prefetch(&self.slots[(page as usize - 1) * PAGE + offset % PAGE]);
+        }
     }
 
     /// Sets or clears who has the address.

@@ -5,7 +5,9 @@ use super::capture::{Capture, Frame, FramePlace};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
-use super::packet::{Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets};
+use super::packet::{
+    Announced, Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets,
+};
 use super::postmark::{Postmark, Postmarks};
 use super::routes::{Hop, Routes};
 use super::rules::{Rule, RuleCounters, RuleId, RuledPacket, Rules};
@@ -13,7 +15,7 @@ use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
 };
-use crate::base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, Streams};
+use crate::base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, Streams, prefetch};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use thiserror::Error;
@@ -23,6 +25,9 @@ pub const NETWORK_EVENT: u32 = 1 << 31;
 
 /// The medium of packets a host sends to itself.
 const LOOPBACK: u32 = 0;
+
+/// So few interfaces and their addresses stay in the cache: asking for them costs more than it saves.
+const INTERFACES_CACHED: usize = 8192;
 
 /// A packet that has arrived. The world reads it with [`Network::packet`] and must give it back with
 /// [`Network::release`].
@@ -79,6 +84,7 @@ pub struct Network {
     /// Whether a host may have several interfaces: none has while they come in the order of their hosts.
     multihomed: bool,
     started: bool,
+    announced: Announced,
 }
 
 /// Building.
@@ -106,6 +112,7 @@ impl Network {
             missed: BTreeMap::new(),
             multihomed: false,
             started: false,
+            announced: Announced::default(),
         }
     }
 
@@ -289,7 +296,7 @@ impl Network {
     ///
     /// # Errors
     /// Fails if the payload is longer than [`PAYLOAD_MAX`].
-    #[inline]
+    #[inline(always)]
     pub fn send<S: Scheduler>(
         &mut self,
         from: InterfaceId,
@@ -356,52 +363,91 @@ impl Network {
             self.drop_packet(index, DropCause::MediumDown);
             return None;
         }
-        match going {
-            Going::Interface => {
-                let interface = &self.interfaces[target as usize];
-                if interface.address != slot.destination || !interface.is_live() {
-                    if !interface.is_live() {
-                        self.miss(interface.host);
-                    }
-                    self.drop_packet(index, DropCause::InterfaceDown);
-                    return None;
+        // Two comparisons are resolved sooner than a jump through a table, and neither can be guessed.
+        if going == Going::Router {
+            medium.counters.delivered += 1;
+            self.forward(index, target, sched);
+            return None;
+        }
+        if going == Going::Interface {
+            let interface = &self.interfaces[target as usize];
+            if interface.address != slot.destination || !interface.is_live() {
+                if !interface.is_live() {
+                    self.miss(interface.host);
                 }
-                medium.counters.delivered += 1;
-                let host = interface.host;
-                sched.fold(self.packets.content(index));
-                let (interface, packet) = (InterfaceId(target), PacketHandle(index));
-                Some(Delivery::Unicast { host, interface, packet })
+                self.drop_packet(index, DropCause::InterfaceDown);
+                return None;
             }
-            Going::Router => {
-                medium.counters.delivered += 1;
-                self.forward(index, target, sched);
-                None
-            }
+            medium.counters.delivered += 1;
+            let host = interface.host;
+            sched.fold(self.packets.content(index));
+            let (interface, packet) = (InterfaceId(target), PacketHandle(index));
+            return Some(Delivery::Unicast { host, interface, packet });
+        }
+        medium.counters.delivered += 1;
+        self.on_broadcast(index, sched).map(|(subnet, from)| Delivery::Broadcast {
+            subnet,
+            from,
+            packet: PacketHandle(index),
+        })
+    }
+
+    /// A broadcast has reached a subnet, which is returned with the sender, or a router that relays it.
+    #[inline(never)]
+    fn on_broadcast<S: Scheduler>(
+        &mut self,
+        index: u32,
+        sched: &mut S,
+    ) -> Option<(SubnetId, InterfaceId)> {
+        let slot = self.packets.slot(index);
+        let (going, target, from) = (slot.going, slot.target, slot.from);
+        match going {
             Going::Subnet | Going::SubnetRelayed => {
-                medium.counters.delivered += 1;
                 if going == Going::Subnet && self.subnets[target as usize].relayed {
                     self.relay_from(index, target, sched);
                 }
                 sched.fold(self.packets.content(index));
-                let from = self.packets.slot(index).from;
-                let (subnet, packet) = (SubnetId(target), PacketHandle(index));
-                Some(Delivery::Broadcast { subnet, from, packet })
+                Some((SubnetId(target), from))
             }
             Going::Relay => {
-                medium.counters.delivered += 1;
                 self.relay_onto(index, target, None, sched);
                 self.packets.remove(index);
                 None
             }
-            Going::Nowhere => unreachable!("event for a free packet {index}"),
+            Going::Nowhere | Going::Router | Going::Interface => {
+                unreachable!("packet {index} is no broadcast")
+            }
         }
     }
 
-    /// Touches the packet of a coming event, so that it is near when the event is dispatched. Changes
-    /// nothing.
+    /// Asks for the packet of a coming event, so that it is near when the event is dispatched. Changes nothing
+    /// in a run.
     #[inline(always)]
     pub fn prefetch(&self, payload: u32) {
-        self.packets.prefetch(payload & !NETWORK_EVENT);
+        debug_assert!(payload & NETWORK_EVENT != 0);
+        let index = payload & !NETWORK_EVENT;
+        self.packets.prefetch(index);
+        if self.interfaces.len() > INTERFACES_CACHED {
+            self.prefetch_addressees(index);
+        }
+    }
+
+    /// Takes packets that were announced earlier a step further, now that what was asked for has come: from
+    /// the packet to its address's entry, from the entry to the interface. A packet that is gone meanwhile
+    /// only wastes the hint.
+    #[inline(never)]
+    fn prefetch_addressees(&self, index: u32) {
+        let [for_entry, for_interface] = self.announced.shift(index).map(|index| {
+            let slot = self.packets.slot(index);
+            self.subnets.get(slot.subnet as usize).map(|on| (on, slot.destination))
+        });
+        if let Some((on, address)) = for_entry {
+            on.addresses.prefetch(address & !on.prefix.mask());
+        }
+        let holder = for_interface.and_then(|(on, address)| on.holder(address));
+        if let Some(interface) = holder.and_then(|holder| self.interfaces.get(holder as usize)) {
+            prefetch(interface);
+        }
     }
 
     /// A packet that was delivered and not yet released.

@@ -5,7 +5,8 @@
 
 use super::stream::TcpSegment;
 use super::topology::InterfaceId;
-use crate::base::{hash_bytes, prefetch};
+use crate::base::{hash_bytes, prefetch, reserve_in_large_pages};
+use std::cell::Cell;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// The longest payload: what an Ethernet frame holds besides IPv4 and UDP headers. Fragments are not
@@ -302,6 +303,9 @@ impl Packets {
     fn grow(&mut self) -> u32 {
         let index = self.slots.len() as u32;
         assert!(index < 1 << 30, "more than 2^30 packets in flight");
+        if self.slots.len() == self.slots.capacity() {
+            reserve_in_large_pages(&mut self.slots, (index as usize).max(4));
+        }
         self.slots.push(PacketSlot::default());
         index
     }
@@ -313,6 +317,26 @@ impl Packets {
         });
         self.spills[index as usize][..payload.len()].copy_from_slice(payload);
         index + 1
+    }
+}
+
+/// The packets that were last announced as upcoming; at first, slot zero. In cells, because a hint is given
+/// through a shared reference.
+#[derive(Default, Debug)]
+pub(super) struct Announced {
+    last: [Cell<u32>; 16],
+    count: Cell<usize>,
+}
+
+impl Announced {
+    /// Notes a packet, and returns those of 6 and 11 announcements ago: the event loop announces 16 events
+    /// ahead, which leaves each of three dependent reads a third of the time.
+    #[inline(always)]
+    pub(super) fn shift(&self, index: u32) -> [u32; 2] {
+        let count = self.count.replace(self.count.get().wrapping_add(1));
+        let ago = |turns: usize| &self.last[count.wrapping_sub(turns) % self.last.len()];
+        ago(0).set(index);
+        [ago(6).get(), ago(11).get()]
     }
 }
 
