@@ -51,8 +51,6 @@ impl Chunks {
             place = chunk << BITS;
         }
         self.put(place, event);
-        // With hundreds of bags being filled, the line that the next events go to has left the cache.
-        prefetch(self.get((place + 3).min(place | LOW)));
         *bag = place + 1;
     }
 
