@@ -2,7 +2,8 @@
 //!
 //! A processor remembers where some thousand pages lie, about 10 MB of small ones. Beyond that a miss of the
 //! cache is also a walk through the page tables, twice as deep in a virtual machine. Linux mostly gives large
-//! pages only to those who ask; `results/kernel-2026-12-25` has what asking gains. Elsewhere nothing is asked.
+//! pages only to those who ask; `results/kernel-2026-12-25` has what asking gains. Elsewhere nothing is
+//! asked.
 
 /// Smaller arrays hold at most one whole large page of 2 MB, and small runs shall stay small.
 const BYTES_MIN: usize = 4 << 20;

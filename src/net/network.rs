@@ -420,8 +420,8 @@ impl Network {
         }
     }
 
-    /// Asks for the packet of a coming event, so that it is near when the event is dispatched. Changes nothing
-    /// in a run.
+    /// Asks for the packet of a coming event, so that it is near when the event is dispatched. Changes
+    /// nothing in a run.
     #[inline(always)]
     pub fn prefetch(&self, payload: u32) {
         debug_assert!(payload & NETWORK_EVENT != 0);

@@ -1,4 +1,5 @@
-//! Events in a row, as in a channel: a circle in one piece of memory, so that what lies ahead is found by adding.
+//! Events in a row, as in a channel: a circle in one piece of memory, so that what lies ahead is found by
+//! adding.
 //!
 //! A `VecDeque` does the same, but takes its events through the stack, written in words and read back in
 //! vectors, which stalls.

@@ -315,8 +315,8 @@ impl Merged {
         self.came_late();
     }
 
-    /// Takes the event in parts: as a whole it would be put together on the stack for every push, and read back
-    /// in wider pieces than it was written, which stalls.
+    /// Takes the event in parts: as a whole it would be put together on the stack for every push, and read
+    /// back in wider pieces than it was written, which stalls.
     #[cold]
     #[inline(never)]
     fn push_out_of_order(
@@ -551,8 +551,8 @@ impl Merged {
         (self.stored + self.timers.counts().1 + self.late.len()) as u64
     }
 
-    /// Events wanted in a bucket: so many that the finest ring holds most of what is pending, because all that
-    /// waits in a coarser one is moved once more.
+    /// Events wanted in a bucket: so many that the finest ring holds most of what is pending, because all
+    /// that waits in a coarser one is moved once more.
     fn wanted_each(&self) -> u64 {
         (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
     }
