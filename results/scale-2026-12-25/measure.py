@@ -78,7 +78,7 @@ def hundred():
 def beside():
     def scope(region):
         first = f"10.{4 * (region - 1)}"
-        return f'dhcp_server.scopes = [{{ subnet = "region-{region}", range = "{first}.1.0..{first}.255.255" }}]'
+        return f'dhcp_server.scopes = [{{ subnet = "region-{region}", range = "{first}.1.0..{first}.99.255" }}]'
 
     run("100,000 with DHCP, one thread", storm(100_000, "dhcp = true", scope), 1)
     run("100,000 with DHCP and browsers, one thread", storm(100_000, 'dhcp = true\nbrowser = true\nprofile = "w2k"', scope), 1)

@@ -6,7 +6,7 @@
 //!
 //! Promised: nothing here depends on the key but time. The order of entries is never shown.
 
-use super::prefetch;
+use super::{prefetch, reserve_in_large_pages};
 
 /// Entries of the smallest table.
 const PLACES_MIN: usize = 8;
@@ -118,7 +118,9 @@ impl HashIndex {
 
     fn grow(&mut self) {
         let places = (self.places.len() * 2).max(PLACES_MIN);
-        let old = std::mem::replace(&mut self.places, vec![0; places]);
+        let old = std::mem::take(&mut self.places);
+        reserve_in_large_pages(&mut self.places, places);
+        self.places.resize(places, 0);
         old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.settle(entry));
     }
 

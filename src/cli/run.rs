@@ -95,6 +95,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
+        is_last: !arguments.twice,
         is_alone: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,

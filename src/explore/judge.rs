@@ -33,8 +33,8 @@ struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     follow: Follow,
-    /// For conditions about each of many hosts: by host, whether it is true of one of them; and of how many it
-    /// is. A change at one host then costs one look, however many hosts there are.
+    /// For conditions about each of many hosts: by host, whether it is true of one of them; and of how many
+    /// it is. A change at one host then costs one look, however many hosts there are.
     members: Vec<Option<bool>>,
     good: usize,
     /// Of a goal after a step that was made: its clock starts once all this has come.

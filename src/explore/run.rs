@@ -35,6 +35,9 @@ pub struct RunOptions<'a> {
     pub lanes: bool,
     /// Whether a second processor is free for those who measure. The result is the same.
     pub is_alone: bool,
+    /// Whether the program ends after this run unless it fails. The world is not taken apart then, which for a
+    /// million hosts takes seconds.
+    pub is_last: bool,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Are shown dispatched events in words.
@@ -85,7 +88,7 @@ impl kernel::Actors for Running {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, upcoming: &Event) {
         self.world.prefetch(upcoming);
     }
@@ -258,6 +261,9 @@ fn run_observed<O: Observer>(
         excerpts: Vec::new(),
         swarm: director.budgets.result(plan),
     };
+    if options.is_last && result.first_failure().is_none() {
+        std::mem::forget(world);
+    }
     Ok((result, observer))
 }
 

@@ -1,8 +1,8 @@
 //! The watchers of a run, at home or on a thread of their own.
 //!
-//! While nobody asks what they know, they are sent away, and what happens follows them in batches. Whoever asks
-//! calls them home, and they first hear all that they have missed. So they hear the same in the same order
-//! wherever they are, and a run cannot tell; one whose conditions ask all the time keeps them at home.
+//! While nobody asks what they know, they are sent away, and what happens follows them in batches. Whoever
+//! asks calls them home, and they first hear all that they have missed. So they hear the same in the same
+//! order wherever they are, and a run cannot tell; one whose conditions ask all the time keeps them at home.
 
 use super::timeline::NOTABLE_MAX;
 use crate::base::SimTime;

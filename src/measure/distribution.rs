@@ -17,7 +17,7 @@ pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 /// A distribution of durations, kept in microseconds and shown in seconds.
 #[derive(Clone, Debug)]
 pub struct Distribution {
-    values: Hdr<u64>,
+    values: Hdr<u32>,
     /// The smallest and the largest as they were, without the grain of the others.
     ends: (u64, u64),
     /// The sum of the values, and that of their squares.
@@ -86,7 +86,7 @@ impl Distribution {
     pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
         let (count, mut values, mut passed) = (self.values.len(), Vec::new(), 0);
         for recorded in self.values.iter_recorded() {
-            passed += recorded.count_at_value();
+            passed += u64::from(recorded.count_at_value());
             // The value below which so many of all parts lie.
             let parts = passed * count.min(CHART_QUANTILES) / count;
             values.resize(parts as usize, self.seconds(recorded.value_iterated_to()));

@@ -33,7 +33,7 @@ struct Listeners {
     /// By topic: one listener. Most have no other, and a set of their own would cost more than the host that
     /// bears the name.
     first: Vec<(u32, Ear)>,
-    /// The others, by topic and whether as members of many: a bit for each of 64 hosts that follow each other.
+    /// The others, by topic and whether as members of many: a bit for each host, 64 in a row.
     others: BTreeMap<(u32, bool, u32), u64>,
     /// By topic: whether there ever were others.
     has_others: Vec<bool>,

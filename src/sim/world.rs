@@ -16,6 +16,7 @@ use super::service::{Heard, HostNotice, Service};
 use super::sharing::JoinedBus;
 use crate::base::{
     ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams, prefetch,
+    reserve_in_large_pages,
 };
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
@@ -115,6 +116,9 @@ impl World {
         let interface = self.net.attach_host(spec.subnet, spec.address, actor)?;
         self.net.set_interface_up(interface, false);
         let timer = sched.new_timer(actor, kind::TIMER);
+        if self.hosts.len() == self.hosts.capacity() {
+            reserve_in_large_pages(&mut self.hosts, 4 + id.0 as usize / 2);
+        }
         self.hosts.push(Host::new(spec, interface, timer));
         Ok(id)
     }
@@ -328,7 +332,7 @@ impl World {
     }
 
     /// See [`super::kernel::Actors::prefetch`].
-    #[inline]
+    #[inline(always)]
     pub fn prefetch(&self, upcoming: &Event) {
         if upcoming.payload & NETWORK_EVENT != 0 {
             self.net.prefetch(upcoming.payload);

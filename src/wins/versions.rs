@@ -6,8 +6,8 @@
 
 use super::record::VersionId;
 
-/// Versions reserved ahead, at least. More than half of it must outlast the registrations that arrive during one
-/// commit, even with a full queue of 25,000 (Q154410) behind them; the price is a hole of at most this size
+/// Versions reserved ahead, at least. More than half of it must outlast the registrations that arrive during
+/// one commit, even with a full queue of 25,000 (Q154410) behind them; the price is a hole of a block's size
 /// after a restart, out of 2^64. The next block is asked for when half is used.
 pub const VERSION_RESERVE: u64 = 65_536;
 

@@ -210,7 +210,7 @@ error: unknown key `pull_intervall`
   case.toml:12:34
    12 | wins = { pull_from = ["wins-a"], pull_intervall = "30min" }
       |                                  ^^^^^^^^^^^^^^ did you mean `pull_interval`?
-  a WINS server takes: pull_interval, partners, pull_from, push_to, push_after_changes, starts_after, statics, persona_non_grata, lmhosts, renewal_interval, extinction_interval, extinction_timeout, verification_interval, scavenge_every, replica_tombstones_wait, own_tombstones_wait, ...
+  a WINS server takes: pull_interval, partners, pull_from, push_to, push_after_changes, starts_after, store, statics, persona_non_grata, lmhosts, renewal_interval, extinction_interval, extinction_timeout, verification_interval, scavenge_every, replica_tombstones_wait, ...
 1 mistake in 1 file
 "#,
     );
@@ -1125,7 +1125,7 @@ error: unknown key `pull_intervall`
   case.toml:13:1
    13 | "host.wins-a.wins.pull_intervall" = ["5min", "10min"]
       | ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^ did you mean `pull_interval`?
-  a WINS server takes: pull_interval, partners, pull_from, push_to, push_after_changes, starts_after, statics, persona_non_grata, lmhosts, renewal_interval, extinction_interval, extinction_timeout, verification_interval, scavenge_every, replica_tombstones_wait, own_tombstones_wait, ...
+  a WINS server takes: pull_interval, partners, pull_from, push_to, push_after_changes, starts_after, store, statics, persona_non_grata, lmhosts, renewal_interval, extinction_interval, extinction_timeout, verification_interval, scavenge_every, replica_tombstones_wait, ...
 error: unknown subnet `brench`
   case.toml:14:31
    14 | "host.wins-a.on" = ["branch", "brench"]

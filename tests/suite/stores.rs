@@ -1,5 +1,5 @@
-//! The two stores of a simulated WINS server under the same changes and the same cuts: the name table with its
-//! undo log must do what `redb` does.
+//! The two stores of a simulated WINS server under the same changes and the same cuts: the name table with
+//! its undo log must do what `redb` does.
 
 use crate::lab;
 use std::net::Ipv4Addr;

@@ -2,8 +2,8 @@
 //! not durable yet.
 //!
 //! The disk is as busy, and as full, as `redb` would make it ([`FileShape`]). But all that a commit writes is
-//! its number, into the last pages it sends. What a crash leaves of those says at the next start which commits
-//! count; the others are undone, the newest first.
+//! its number, into the last pages it sends. What a crash leaves of those says at the next start which
+//! commits count; the others are undone, the newest first.
 //!
 //! Promised, as of [`WinsStore`](crate::wins::WinsStore): a commit counts whole or not at all, and one that
 //! the disk has finished counts.
@@ -189,8 +189,8 @@ impl FileShape {
 
     /// Pages read and written when so many records change.
     fn moved_by(self, changed: u64) -> (u64, u64) {
-        // The three names of a machine stand together.
-        let k = u128::from(changed.saturating_sub(2).max(1));
+        // The three names of a machine stand together, but mostly a page beside them is written too.
+        let k = u128::from((changed.saturating_sub(1) * 4 / 5).max(1));
         // Of n pages, k blind shots hit n (1 - exp(-k / n)); this is that without floats, within 9 %.
         let hit = |n: u128| (n * k * (2 * n + k)).div_ceil(2 * n * n + 2 * n * k + k * k) as u64;
         let above = |&n: &u64| (n > 1).then(|| n.div_ceil(FileShape::BRANCH));

@@ -4,9 +4,11 @@
 
 mod channels;
 mod chunks;
+mod fifo;
 mod merged;
 mod reference;
 mod ring;
+mod sort;
 #[cfg(test)]
 mod tests;
 mod wheel;

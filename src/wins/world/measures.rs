@@ -24,7 +24,7 @@ measures! {
         "Requests that servers read and did not answer.";
     NO_VERSION = "wins.waits_for_version", "1", Less, Server,
         "How often a server could not change a record, because it had used up its version ids and the commit that \
-         reserves more was not done. Its host's own names at its start are not counted.";
+         reserves more was not done. The first second after its start, in which that is usual, is not counted.";
     BURST_ANSWERED = "wins.burst_answered", "1", Neither, Server,
         "Registrations answered by burst handling: at once, and to be repeated soon.";
     CHALLENGES = "wins.challenges", "1", Neither, Server,
@@ -50,6 +50,9 @@ measures! {
     SERVER_EVENTS = "server.SERVER.events", "1", Neither, Nothing,
         "Entries in the event log of the server's host.";
 }
+
+/// So long a server may take for its first commit before that is worth a word.
+const STARTING: SimDuration = SimDuration::from_secs(1);
 
 /// What a witness finds of a server.
 #[derive(Clone, Debug)]
@@ -235,7 +238,7 @@ impl WinsMeasures {
                 own.add(&REFRESHES, u64::from(request == RequestKind::Refresh));
             }
             Observation::Dropped { .. } => all.add(&DROPPED, 1),
-            Observation::NoVersion { .. } if at > *started => {
+            Observation::NoVersion { .. } if at > *started + STARTING => {
                 all.add(&NO_VERSION, 1);
                 *waited_for_versions = true;
             }
