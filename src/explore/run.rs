@@ -35,8 +35,8 @@ pub struct RunOptions<'a> {
     pub lanes: bool,
     /// Whether a second processor is free for those who measure. The result is the same.
     pub is_alone: bool,
-    /// Whether the program ends after this run unless it fails. The world is not taken apart then, which for a
-    /// million hosts takes seconds.
+    /// Whether the program ends after this run unless it fails. The world is not taken apart then, which for
+    /// a million hosts takes seconds.
     pub is_last: bool,
     /// Watches every frame.
     pub capture: Option<Box<dyn Capture>>,

@@ -7,16 +7,16 @@ use winstorm::sim::World;
 /// Most bytes that a replica may cost, with its indexes and all that watches it. A record alone has 80.
 const REPLICA_BYTES_MAX: i64 = 80;
 
-/// Bytes in use at the end of a run, and the records of all servers.
+/// Bytes in use at the end of a run, and the records of all servers. Pulls and their buffers are small.
 fn cost(replicas: u32, desks: u32) -> (i64, i64) {
     let plan = lab::plan(&format!(
         r#"
 title = "replicas"
-duration = "15min"
+duration = "50min"
 subnet.lan = "10.0.0.0/19"
 host.hub = {{ on = "lan", wins = {{ push_to = ["spoke-1"], only_configured_partners = false }} }}
 host."spoke-{{1..{replicas}}}" = {{ on = "lan", wins = {{ pull_from = ["hub"], pull_interval = "1min" }} }}
-host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..6min", nbt.servers = ["hub"] }}
+host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = ["hub"] }}
 "#
     ));
     let (before, mut cost) = (counting::live(), (0, 0));

@@ -128,6 +128,9 @@ fn commands_of_the_readme_are_understood() {
         if file.starts_with("out/") {
             continue; // `imported` makes it, and runs the command
         }
+        if *file == lab::MILLION {
+            continue; // `.ci/run` runs it
+        }
         let given = |name: &str| -> Vec<String> {
             let pairs = options.windows(2).filter(|pair| pair[0] == name);
             pairs.map(|pair| pair[1].to_string()).collect()
