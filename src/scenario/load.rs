@@ -69,7 +69,7 @@ fn checked(
     check_table(&root, &SCENARIO, start, &mut mistakes);
     let mut plan = plan_of(&root, opening_comment(text), &mut mistakes, read_file);
     (plan.notes, plan.text) = (mistakes.notes(), text.into());
-    check_vary(&root, start, &mut mistakes, read_file);
+    check_vary(&root, plan.hosts.len(), start, &mut mistakes, read_file);
     check_small(&root, start, &mut mistakes, read_file);
     check_kb(&root, start, &mut mistakes, read_file);
     if mistakes.is_empty() { Ok((plan, root)) } else { Err(mistakes) }

@@ -9,19 +9,31 @@ use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::paths::{put, sides};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
+use std::cell::OnceCell;
 
 /// A sweep is refused beyond this many values of one file: each of them is checked as a scenario.
 const VALUES_MAX: usize = 1000;
 /// And beyond this many combinations of them, for the same reason.
 const COMBINATIONS_MAX: usize = 1000;
+/// A scenario with more hosts takes seconds to read. Its variants are checked in its small size, if it has
+/// one; whoever runs one of them reads that whole.
+const HOSTS_MANY: usize = 100_000;
 
-/// Checks what `vary` holds. Mistakes of the file itself are in `out` already.
-pub fn check_vary(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadFile<'_>) {
+/// Checks what `vary` holds, in a file with so many hosts. Mistakes of the file itself are in `out` already.
+pub fn check_vary(
+    root: &Table,
+    hosts: usize,
+    start: Span,
+    out: &mut Mistakes,
+    read_file: &ReadFile<'_>,
+) {
     let axes = axes(root, &mut out.emptied());
     if axes.is_empty() {
         return;
     }
-    let base = base(root);
+    let small = small(root, &mut out.emptied()).filter(|_| hosts > HOSTS_MANY);
+    let base =
+        base(&small.and_then(|small| apply(root, &small).ok()).unwrap_or_else(|| root.clone()));
     let check = Check::of(&base, start, out, read_file);
     let before = out.len();
     let mut all = axes.iter().flat_map(|axis| &axis.variants);
@@ -94,15 +106,16 @@ pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadF
 /// What is needed to check a changed document.
 struct Check<'a> {
     start: Span,
-    /// The mistakes of the file as it stands.
-    known: Mistakes,
+    root: Table,
+    none: Mistakes,
+    /// The mistakes of the file as it stands, once a variant has any.
+    known: OnceCell<Mistakes>,
     read_file: &'a ReadFile<'a>,
 }
 
 impl<'a> Check<'a> {
     fn of(root: &Table, start: Span, out: &Mistakes, read_file: &'a ReadFile<'a>) -> Check<'a> {
-        let check = Check { start, known: out.emptied(), read_file };
-        Check { known: check.mistakes(root), ..check }
+        Check { start, root: root.clone(), none: out.emptied(), known: OnceCell::new(), read_file }
     }
 
     /// Tells what is wrong with one variant alone; a path that is none, once for all its values.
@@ -114,7 +127,7 @@ impl<'a> Check<'a> {
     }
 
     fn mistakes(&self, root: &Table) -> Mistakes {
-        let mut found = self.known.emptied();
+        let mut found = self.none.emptied();
         check_table(root, &SCENARIO, self.start, &mut found);
         plan_of(root, Vec::new(), &mut found, self.read_file);
         found
@@ -122,7 +135,11 @@ impl<'a> Check<'a> {
 
     /// Those that the file itself has not.
     fn new_mistakes(&self, root: &Table) -> Vec<Mistake> {
-        let (found, known) = (self.mistakes(root), self.known.sorted());
+        let found = self.mistakes(root);
+        if found.is_empty() {
+            return Vec::new();
+        }
+        let known = self.known.get_or_init(|| self.mistakes(&self.root)).sorted();
         found.sorted().into_iter().filter(|m| !known.contains(m)).cloned().collect()
     }
 }
