@@ -128,7 +128,7 @@ fn commands_of_the_readme_are_understood() {
         if file.starts_with("out/") {
             continue; // `imported` makes it, and runs the command
         }
-        if *file == lab::MILLION {
+        if *file == crate::lab::MILLION {
             continue; // `.ci/run` runs it
         }
         let given = |name: &str| -> Vec<String> {
