@@ -35,9 +35,17 @@ pub struct Folder {
     dir: PathBuf,
     writer: u32,
     _lock: File,
+    found: FolderContents,
+}
+
+/// What is in a folder, found without touching it.
+#[derive(Default, Debug)]
+struct FolderContents {
     /// What an earlier command wrote, as names relative to the folder.
     old: Vec<String>,
     unfinished: Vec<PathBuf>,
+    /// Temporary files and locks, each with the number of its writer, who may be dead.
+    temporary: Vec<(u32, PathBuf)>,
 }
 
 impl Folder {
@@ -63,16 +71,15 @@ impl Folder {
     fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
         let (writer, lock) = take(dir).map_err(failed("write into", dir))?;
-        let mut folder = Folder {
-            dir: dir.to_path_buf(),
-            writer,
-            _lock: lock,
-            old: Vec::new(),
-            unfinished: Vec::new(),
-        };
-        let list = std::fs::read_to_string(dir.join(LIST)).unwrap_or_default();
-        let known: Vec<&str> = list.strip_prefix(HEAD).unwrap_or_default().lines().collect();
-        folder.look_through("", &known)?;
+        let found = FolderContents::default();
+        let mut folder = Folder { dir: dir.to_path_buf(), writer, _lock: lock, found };
+        folder.found = FolderContents::of(dir)?;
+        for (whose, path) in &folder.found.temporary {
+            let is_part = path.extension().is_some_and(|end| end == "part");
+            if *whose != writer && is_gone(dir, *whose) || is_part && *whose == writer {
+                let _ = std::fs::remove_file(path); // gone already is as good
+            }
+        }
         Ok(folder)
     }
 
@@ -85,7 +92,7 @@ impl Folder {
     }
 
     fn without_rows(self) -> Result<Folder, OutputError> {
-        let Some(rows) = self.unfinished.first() else { return Ok(self) };
+        let Some(rows) = self.unfinished().first() else { return Ok(self) };
         let rows = std::fs::read_to_string(rows).unwrap_or_default();
         Err(self.refused(&unfinished(rows.lines().next().unwrap_or_default(), &self.dir)))
     }
@@ -97,7 +104,12 @@ impl Folder {
 
     /// The rows that unfinished sweeps left or are writing.
     pub fn unfinished(&self) -> &[PathBuf] {
-        &self.unfinished
+        &self.found.unfinished
+    }
+
+    /// Whether an earlier command has left results in it.
+    pub(super) fn has_results(&self) -> bool {
+        self.found.old.iter().any(|name| name != LIST)
     }
 
     /// A new file for rows as they come, whose name no other program has.
@@ -135,18 +147,37 @@ impl Folder {
         files: &[(String, Vec<u8>)],
         pending: Vec<PendingFile>,
     ) -> Result<Vec<PathBuf>, OutputError> {
-        let batch = Batch { writer: self.writer, old: &self.old, files, pending };
+        let batch = Batch { writer: self.writer, old: &self.found.old, files, pending };
         write_batch(&mut RealDisk, &self.dir, batch)
     }
 
     /// The error that says why this folder is not taken.
     pub fn refused(&self, why: &str) -> OutputError {
-        failed("replace", &self.dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
+        refused(&self.dir, why)
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_file(self.dir.join(lock_name(self.writer)));
+    }
+}
+
+impl FolderContents {
+    fn of(dir: &Path) -> Result<FolderContents, OutputError> {
+        let mut found = FolderContents::default();
+        found.look_through(dir, "", &listed(dir))?;
+        Ok(found)
     }
 
     /// Sorts what is in a folder inside: what is known, what killed programs left, what is not ours.
-    fn look_through(&mut self, inside: &str, known: &[&str]) -> Result<(), OutputError> {
-        let here = self.dir.join(inside);
+    fn look_through(
+        &mut self,
+        dir: &Path,
+        inside: &str,
+        known: &[String],
+    ) -> Result<(), OutputError> {
+        let here = dir.join(inside);
         let entries = std::fs::read_dir(&here).map_err(failed("read", &here))?;
         let mut names = Vec::new();
         for entry in entries {
@@ -157,41 +188,45 @@ impl Folder {
         names.sort();
         for (name, is_dir) in names {
             let relative = format!("{inside}{name}");
-            let path = self.dir.join(&relative);
-            if relative.starts_with(BLOCKS_BEGUN) || relative == BLOCKS && is_shared(&self.dir) {
+            let path = dir.join(&relative);
+            if relative.starts_with(BLOCKS_BEGUN) || relative == BLOCKS && is_shared(dir) {
                 continue;
             }
             if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
-                self.look_through(&format!("{relative}/"), known)?;
-            } else if !is_dir && (known.contains(&relative.as_str()) || relative == LIST) {
+                self.look_through(dir, &format!("{relative}/"), known)?;
+            } else if !is_dir && (known.contains(&relative) || relative == LIST) {
                 self.old.push(relative);
             } else if let Some(writer) = writer_of(&name).filter(|_| !is_dir) {
-                if writer != self.writer && is_gone(&self.dir, writer)
-                    || name.ends_with(".part") && writer == self.writer
-                {
-                    let _ = std::fs::remove_file(&path); // gone already is as good
-                }
+                self.temporary.push((writer, path));
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
                 self.unfinished.push(path);
             } else if is_dir && is_empty(&path) {
                 // One that was killed before it had written any list may have begun files here. A folder that
                 // cannot be read, `lost+found` perhaps, is in nobody's way.
-                let _ = self.look_through(&format!("{relative}/"), known);
+                let _ = self.look_through(dir, &format!("{relative}/"), known);
             } else {
-                let why = format!(
-                    "it holds `{relative}`, which winstorm did not write; name another folder, or empty this one"
-                );
-                return Err(self.refused(&why));
+                // To empty a shared folder would be to lose its runs.
+                let advice = match is_shared(dir) {
+                    true => "move that away, or let `winstorm chart` write elsewhere with `--out`",
+                    false => "name another folder, or empty this one",
+                };
+                let why = format!("it holds `{relative}`, which winstorm did not write; {advice}");
+                return Err(refused(dir, &why));
             }
         }
         Ok(())
     }
 }
 
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(self.dir.join(lock_name(self.writer)));
-    }
+/// Whether nothing in a folder stands in the way of results. While others write them, a no may be wrong.
+pub(super) fn is_replaceable(dir: &Path) -> bool {
+    FolderContents::of(dir).is_ok_and(|found| found.unfinished.is_empty())
+}
+
+/// Whether a folder has a list, and every file that it names.
+pub(super) fn is_complete(dir: &Path) -> bool {
+    let names = listed(dir);
+    !names.is_empty() && names.iter().all(|name| dir.join(name).exists())
 }
 
 /// Whether a sweep is shared in this folder.
@@ -204,6 +239,17 @@ pub(super) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
     names.into_iter().fold(format!("{HEAD}\n"), |text, name| text + name + "\n")
+}
+
+/// The names in the list of a folder; none if it has no list.
+fn listed(dir: &Path) -> Vec<String> {
+    let list = std::fs::read_to_string(dir.join(LIST)).unwrap_or_default();
+    let names = list.strip_prefix(HEAD).unwrap_or_default().lines();
+    names.filter(|name| !name.is_empty()).map(String::from).collect()
+}
+
+fn refused(dir: &Path, why: &str) -> OutputError {
+    failed("replace", dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
 }
 
 fn is_rows(name: &str) -> bool {

@@ -248,6 +248,74 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
 }
 
 #[test]
+fn the_setting_that_differs_is_named() {
+    let place = Place::new();
+    let vary = |code, values| {
+        stderr(&expect_code(code, &[&place.words("1")[..], &["--vary", values]].concat()))
+    };
+    vary(0, "duration=40s,41s,42s");
+    for (values, why) in [
+        ("duration=40s,41s,42s,43s", "it has no setting `duration=43s`"),
+        ("duration=40s,42s", "this one lacks its setting `duration=41s`"),
+        ("duration=42s,41s,40s", "in another order"),
+    ] {
+        let said = vary(2, values);
+        assert!(said.contains(why), "{said}");
+    }
+}
+
+#[test]
+fn finished_results_are_not_replaced_by_a_share() {
+    let place = Place::new();
+    let mut words = place.words("1..3");
+    words[4] = "--out";
+    expect_code(0, &[&words[..], &["--exit-zero"]].concat());
+    let before = contents(&place.shared);
+    assert!(stderr(&place.share(2, "4..5")).contains("not made with `--share`"));
+    assert!(contents(&place.shared) == before, "nothing was touched");
+}
+
+#[test]
+fn a_stray_file_is_found_before_any_run_and_nobody_is_told_to_empty_the_folder() {
+    let place = Place::new();
+    place.share(0, "1");
+    let stray = place.shared.join(".DS_Store");
+    fs::write(&stray, "").expect("written");
+    let before = contents(&place.shared);
+    let worker = place.share(2, "1..3");
+    assert!(contents(&place.shared) == before, "no run was made");
+    for said in [stderr(&worker), stderr(&place.chart(2))] {
+        assert!(said.contains("move that away") && !said.contains("empty"), "{said}");
+    }
+    fs::remove_file(stray).expect("removed");
+    assert_eq!(made(&place.share(0, "1..3")), 2);
+}
+
+#[test]
+fn a_result_that_was_removed_is_written_again() {
+    let place = Place::new();
+    place.share(0, "1..2");
+    fs::remove_file(place.shared.join("measures.parquet")).expect("removed");
+    assert_eq!(made(&place.share(0, "1..2")), 0);
+    place.assert_is_whole("1..2");
+}
+
+#[test]
+fn mistyped_seeds_are_taken_back_as_the_page_says_even_if_they_began_the_sweep() {
+    let place = Place::new();
+    for (mistyped, wanted) in [("1..12", "1-12.wanted"), ("21..22", "21-22.wanted")] {
+        place.share(0, mistyped);
+        let is_meant = |name: &String| name.starts_with("1_1-1.") || name.starts_with("1_2-2.");
+        let blocks = place.named(".jsonl").into_iter().filter(|name| !is_meant(name));
+        for name in blocks.chain([wanted.to_string()]) {
+            fs::remove_file(place.block(&name)).expect("removed");
+        }
+        assert_eq!(made(&place.share(0, "1..2")), 0);
+        place.assert_is_whole("1..2");
+    }
+}
+
+#[test]
 fn another_version_is_refused() {
     let place = Place::new();
     place.share(0, "1");

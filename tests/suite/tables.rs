@@ -101,6 +101,7 @@ fn shown(rows: &[Row], columns: &[&str]) -> Vec<String> {
 fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
     let run = result(u64::MAX, &[3, 5]);
     let mut sweep = over(&["1s"]);
+    sweep.combinations[0].plan = None; // a single run does not know it
     sweep.add(0, run.seed, finished(run.clone()));
     sweep.finish();
     let (alone, swept) = (render_all(&run, None, None), sweep_files(&sweep, &[], &[]));
@@ -110,8 +111,18 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
     assert!(table(&alone, "varied.parquet").is_empty());
     let runs = table(&alone, "runs.parquet");
     assert_eq!(shown(&runs, &["scenario", "combination", "setting"]), ["a.toml 1 x=1s"]);
+    assert_eq!(cell(&runs[0], "plan"), &Field::Null);
     assert_eq!(cell(&runs[0], "seed"), &Field::ULong(u64::MAX));
     assert_eq!(cell(&runs[0], "events"), &Field::Long(7), "signed");
+}
+
+#[test]
+fn every_table_names_the_plan() {
+    let files = sweep_files(&three_runs().0, &[], &[]);
+    for name in ["measures", "runs", "expectations", "varied", "series"] {
+        let rows = table(&files, &format!("{name}.parquet"));
+        assert_eq!(shown(&rows[..1], &["plan"]), ["0000000000000001"], "{name}");
+    }
 }
 
 #[test]

@@ -82,7 +82,8 @@ def questions_have_the_right_answers(runs):
 
     failed = {delay: sum(run["verdict"] == "fail" for run in swept[delay]) for delay in delays}
     assert len(set(failed.values())) > 1, failed
-    assert answers.pop("failures by what was varied") == [(d, failed[d], 4) for d in ["500ms", "2s", "10s"]]
+    by_value = [answer[1:] for answer in answers.pop("failures by what was varied")]
+    assert by_value == [(d, failed[d], 4) for d in ["500ms", "2s", "10s"]]
 
     failures = [
         (setting, seed, one["detail"])
@@ -90,7 +91,7 @@ def questions_have_the_right_answers(runs):
         for one in run["expectations"]
         if one["verdict"] == "fail"
     ]
-    assert sorted((a[0], a[1], a[3]) for a in answers.pop("what failed where")) == sorted(failures)
+    assert sorted((a[0], a[2], a[4]) for a in answers.pop("what failed where")) == sorted(failures)
 
     more = [run["events"] - first["events"] for delay in delays for run, first in zip(swept[delay], swept["500ms"])]
     assert min(more) < 0, "nothing here would have wrapped"
@@ -115,8 +116,29 @@ def questions_have_the_right_answers(runs):
     assert compared >= 2, compared
 
     middle = answers.pop("the middle of all seeds over time")
-    assert len(middle) == 241 * len({row[:3] for row in middle}) and len({row[4] for row in middle}) > 1
+    assert len(middle) == 241 * len({row[:4] for row in middle}) and len({row[5] for row in middle}) > 1
     assert not answers, f"nothing checks {list(answers)}"
+
+
+def an_edited_file_is_told_apart_in_a_comparison_and_in_shared_folders():
+    text = (ROOT / "scenarios/basics/two-hosts.toml").read_text()
+    os.makedirs("edited/shared")
+    os.chdir("edited")
+    for name, duration in [("before", "11min"), ("after", "12min")]:
+        Path("net.toml").write_text(re.sub(r"(?m)^duration *=.*", f'duration = "{duration}"', text, count=1))
+        sweep = ["sweep", "net.toml", "--seeds", "1..3", "--vary", "title=a,b", "--share", f"shared/out/{name}"]
+        subprocess.run([WINSTORM, *sweep], check=True, capture_output=True)
+    chart = ["chart", "shared/out/before", "shared/out/after", "--out", "compared/out/both"]
+    subprocess.run([WINSTORM, *chart], check=True, capture_output=True)
+    varied = [("title", "a", 0, 6), ("title", "b", 0, 6)]
+    folders = [("folder", "after", 0, 6), ("folder", "before", 0, 6)]
+    for place, counted in [("shared", varied), ("../compared", folders + varied)]:
+        os.chdir(place)
+        assert read("runs").select("plan", "duration").n_unique() == read("runs")["plan"].n_unique() > 1
+        assert duckdb.sql(block("sql").split(";")[0]).fetchall() == counted, place
+        python = {}
+        exec(block("python"), python)
+        assert python["wide"].height == 12, place
 
 
 with tempfile.TemporaryDirectory() as folder:
@@ -129,4 +151,5 @@ with tempfile.TemporaryDirectory() as folder:
     assert len(printed) == 13
     rows_are_what_the_runs_print(printed)
     questions_have_the_right_answers(printed)
+    an_edited_file_is_told_apart_in_a_comparison_and_in_shared_folders()
 print(f"DuckDB {duckdb.__version__} and polars {pl.__version__} read {len(TABLES)} tables of {len(printed)} runs")

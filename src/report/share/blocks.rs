@@ -100,6 +100,12 @@ impl BlockList {
         from..=until
     }
 
+    /// The seeds of the sweep. Those of its head count only until any are asked for, so that the first range
+    /// can be taken back like any other.
+    pub(super) fn seeds_or(&self, head: &RangeInclusive<u64>) -> RangeInclusive<u64> {
+        self.seeds_with(self.wanted.first().unwrap_or(head))
+    }
+
     /// The runs with these seeds that are not done, in blocks.
     ///
     /// A block has about a quarter of the root of all runs: it is what a kill loses, and the folder is read

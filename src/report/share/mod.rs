@@ -11,7 +11,9 @@ mod blocks;
 
 pub use blocks::{BlockList, SeedBlock};
 
-use super::folder::{BLOCKS, BLOCKS_BEGUN, BLOCKS_HEAD, Folder, is_shared};
+use super::folder::{
+    BLOCKS, BLOCKS_BEGUN, BLOCKS_HEAD, Folder, is_complete, is_replaceable, is_shared,
+};
 use super::output::{OutputDisk, OutputError, RealDisk, failed, remove};
 use super::sweep::{RowWriter, SweepHeader, take_rows};
 use crate::base::hash_bytes;
@@ -92,7 +94,7 @@ impl Share {
     /// Joins the sweep in `dir`, or begins it there; `begun` is the sweep without runs.
     ///
     /// # Errors
-    /// The folder cannot be written to, is somebody else's, or holds another sweep.
+    /// The folder cannot be written to, is somebody else's, or holds other results or another sweep.
     pub fn join(dir: &Path, begun: &Sweep) -> Result<Share, ShareError> {
         // Whatever went wrong does not matter if somebody else was faster.
         if !is_shared(dir)
@@ -105,18 +107,16 @@ impl Share {
         let mut mine = begun.clone();
         mine.seeds = share.begun.seeds.clone();
         if Sweep::merge(vec![share.begun.clone(), mine]) == Err(MergeError::Plans) {
-            let plans = |sweep: &Sweep| Vec::from_iter(sweep.combinations.iter().map(|c| c.plan));
-            let (theirs, mine) = (plans(&share.begun), plans(begun));
-            let at = theirs.iter().zip(&mine).position(|(a, b)| a != b).unwrap_or(0);
-            let [theirs, mine] = [theirs, mine].map(|plans| {
-                let digest = plans.get(at).copied().flatten().unwrap_or_default();
-                format!("{digest:016x} (setting {} of {})", at + 1, plans.len())
-            });
             let why = format!(
-                "holds a sweep of another scenario or other settings: its plan has the digest {theirs}, \
-                 this one {mine}; name another folder"
+                "holds a sweep of another scenario or other settings: {}; name another folder",
+                difference(&share.begun, begun)
             );
             return Err(ShareError::Other { path: share.dir, why });
+        }
+        // Before any run is made. Only in doubt is it worth waiting for one who writes the results.
+        if !is_replaceable(dir) {
+            let _turn = share.take_turn()?;
+            Folder::open_shared(dir)?;
         }
         for name in names(dir)?.iter().filter(|name| name.starts_with(BLOCKS_BEGUN)) {
             let _ = fs::remove_dir_all(dir.join(name)); // of one who lost, or was killed
@@ -190,7 +190,7 @@ impl Share {
     /// A file cannot be read or is another sweep's; or a run is there twice, and not the same.
     pub fn gather(&self, list: &BlockList) -> Result<(Sweep, Vec<PathBuf>), ShareError> {
         let (mut sweep, mut damaged) = (self.begun.clone(), Vec::new());
-        sweep.seeds = list.seeds_with(&sweep.seeds);
+        sweep.seeds = list.seeds_or(&sweep.seeds);
         for (block, name) in &list.done {
             let path = self.blocks.join(name);
             let bytes = fs::read(&path).map_err(failed("read", &path))?;
@@ -287,11 +287,10 @@ impl Drop for BlockClaim<'_> {
 }
 
 impl MergeTurn<'_> {
-    /// Whether the results are those of these blocks, with charts of these measures.
+    /// Whether the results are all there and are those of these blocks, with charts of these measures.
     pub fn is_merged(&self, list: &BlockList, measures: &[String]) -> bool {
         let stamp = fs::read_to_string(self.share.blocks.join(MERGED));
-        stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures))
-            && self.share.dir.join("summary.json").exists()
+        stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures)) && is_complete(&self.share.dir)
     }
 
     /// The folder, for new results. Until [`MergeTurn::merged`] the next one who comes writes them again.
@@ -313,14 +312,21 @@ impl MergeTurn<'_> {
     }
 
     fn stamp(&self, list: &BlockList, measures: &[String]) -> String {
-        let all = (list.seeds_with(&self.share.begun.seeds), &list.done, measures);
+        let all = (list.seeds_or(&self.share.begun.seeds), &list.done, measures);
         format!("{:016x}\n", hash_bytes(format!("{all:?}").as_bytes()))
     }
 }
 
 /// Makes the folder of blocks. No system renames a folder over one that has a file in it.
 fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
-    let _ours = Folder::open_shared(dir)?;
+    let ours = Folder::open_shared(dir)?;
+    // Results of a faster sharer come after its blocks: who has seen them here finds those, and joins.
+    if ours.has_results() {
+        return Err(ours.refused(
+            "it holds results that were not made with `--share`; name another folder \
+             (`winstorm chart` shows two side by side), or remove this one",
+        ));
+    }
     let (part, blocks) = (dir.join(format!("{BLOCKS_BEGUN}{}", own_word())), dir.join(BLOCKS));
     let made = fs::create_dir(&part)
         .and_then(|()| {
@@ -331,6 +337,36 @@ fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
         let _ = fs::remove_dir_all(&part); // the first error is the one to tell
         failed("write", &blocks)(error)
     })
+}
+
+/// In what the sweep of a folder differs from the one that is to join it.
+fn difference(theirs: &Sweep, mine: &Sweep) -> String {
+    let settings = |sweep: &Sweep| {
+        Vec::from_iter(sweep.combinations.iter().map(|c| {
+            let set = sweep.axes.iter().zip(&c.values).map(|(axis, it)| format!("{axis}={it}"));
+            (Vec::from_iter(set).join("; "), c.plan.unwrap_or_default())
+        }))
+    };
+    let (theirs, mine) = (settings(theirs), settings(mine));
+    for (name, plan) in &theirs {
+        let namesake = mine.iter().find(|it| it.0 == *name);
+        if let Some((_, own)) = namesake.filter(|it| it.1 != *plan) {
+            let with = if name.is_empty() { String::new() } else { format!("with `{name}` ") };
+            return format!("{with}its plan has the digest {plan:016x}, this one {own:016x}");
+        }
+    }
+    for (some, others, says) in
+        [(&mine, &theirs, "it has no"), (&theirs, &mine, "this one lacks its")]
+    {
+        let mut names = some.iter().map(|it| &it.0).filter(|name| !name.is_empty());
+        if let Some(name) = names.find(|name| others.iter().all(|it| it.0 != **name)) {
+            return format!("{says} setting `{name}`");
+        }
+    }
+    match theirs == mine {
+        true => "it has other expectations".to_string(),
+        false => "it has the same settings in another order or number".to_string(),
+    }
 }
 
 /// Drops runs that are there twice, of rows in order. Equal digests are not enough: all of a row must agree.

@@ -18,6 +18,7 @@ const RUN: &str = "
     required binary scenario (STRING);
     required int64 combination;
     required binary setting (STRING);
+    optional binary plan (STRING);
     required int64 seed (INTEGER(64, false));";
 
 /// Takes the further cells of a row.
@@ -107,7 +108,14 @@ pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
             let combination = &sweep.combinations[row.combination as usize];
             let (number, setting) = (row.combination + 1, combination.overrides.join("; "));
             let scenario = Text(&combination.scenario);
-            let run = [scenario, Integer(number.into()), Text(&setting), Integer(row.seed)];
+            let plan = combination.plan.map(|plan| format!("{plan:016x}")).unwrap_or_default();
+            let run = [
+                scenario,
+                Integer(number.into()),
+                Text(&setting),
+                if_any(&plan),
+                Integer(row.seed),
+            ];
             (long.rows)(sweep, row, &mut |cells| table.row(run.iter().chain(cells).copied()));
         }
         (long.file.to_string(), table.finish())
