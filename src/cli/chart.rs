@@ -87,8 +87,10 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
 
 fn from_tables(folder: &Path) -> Result<Sweep, Exit> {
     let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
-    read_sweep(&read)
-        .map_err(|error| mistake!("`{}` is no folder of a sweep or run: {error}", folder.display()))
+    read_sweep(&read).map_err(|error| match Folder::unfinished_in(folder) {
+        Some(why) => mistake!("`{}` has no results yet: {why}", folder.display()),
+        None => mistake!("`{}` is no folder of a sweep or run: {error}", folder.display()),
+    })
 }
 
 /// The tables of a shared folder may be older than its blocks, or not there yet.

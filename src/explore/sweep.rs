@@ -211,8 +211,9 @@ fn digest_of(plan: Plan) -> u64 {
         }
     }
     let mut folding = Folding(Digest::default(), Vec::with_capacity(4096));
-    // Notes and files are named as this command did, and change nothing.
-    let plan = Plan { notes: Vec::new(), files: Vec::new(), ..plan };
+    // Notes and files are named as this command did; they and comments change nothing.
+    let (notes, files, story, text) = Default::default();
+    let plan = Plan { notes, files, story, text, ..plan };
     write!(folding, "{plan:?}").expect("memory takes every text");
     folding.0.fold_bytes(&folding.1);
     folding.0.value()

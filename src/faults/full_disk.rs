@@ -5,7 +5,7 @@ use super::*;
 const FULL: &str = "full disk";
 
 pub(super) const FULL_DISK: Word<Fault> = word(
-    key("full_disk", Hosts, "Disks accept no further write."),
+    key("full_disk", Hosts, "Disks accept no write that needs more room."),
     "Log files have eaten the last free space: a database that has to grow stops until somebody makes room.",
     |build, entry| {
         let hosts = build.target(&entry.node)?;

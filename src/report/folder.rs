@@ -92,9 +92,15 @@ impl Folder {
     }
 
     fn without_rows(self) -> Result<Folder, OutputError> {
-        let Some(rows) = self.unfinished().first() else { return Ok(self) };
-        let rows = std::fs::read_to_string(rows).unwrap_or_default();
-        Err(self.refused(&unfinished(rows.lines().next().unwrap_or_default(), &self.dir)))
+        match self.unfinished().first() {
+            Some(rows) => Err(self.refused(&how_to_finish(rows, &self.dir))),
+            None => Ok(self),
+        }
+    }
+
+    /// That `dir` holds an unfinished sweep, and how it goes on, if it does. Nothing is written.
+    pub fn unfinished_in(dir: &Path) -> Option<String> {
+        Some(how_to_finish(FolderContents::of(dir).ok()?.unfinished.first()?, dir))
     }
 
     /// Where it is, as it was named.
@@ -250,6 +256,11 @@ fn listed(dir: &Path) -> Vec<String> {
 
 fn refused(dir: &Path, why: &str) -> OutputError {
     failed("replace", dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
+}
+
+fn how_to_finish(rows: &Path, dir: &Path) -> String {
+    let rows = std::fs::read_to_string(rows).unwrap_or_default();
+    unfinished(rows.lines().next().unwrap_or_default(), dir)
 }
 
 fn is_rows(name: &str) -> bool {

@@ -508,3 +508,30 @@ fn a_folder_that_is_read_only_or_full_is_a_fault_and_keeps_what_it_has() {
     assert_eq!(made(&place.share(0, "1..200")), 200 - kept);
     place.assert_is_whole("1..200");
 }
+
+#[test]
+fn a_comment_is_no_other_scenario() {
+    for shipped in
+        ["basics/two-hosts", "dhcp/server-dies", "cluster/failover", "browser/master-dies"]
+    {
+        let place = Place::new();
+        let scenario =
+            fs::read_to_string(format!("scenarios/{shipped}.toml")).expect("it is shipped");
+        let plans = ["", "# Edited while the sweep runs.\n"].map(|comment| {
+            fs::write(&place.file, format!("{comment}{scenario}")).expect("written");
+            let plan = winstorm::scenario::load_sweep(&place.file, &[], &[]).expect("a scenario");
+            let options = winstorm::explore::SweepOptions {
+                enough: None,
+                scenario: "",
+                overrides: &[],
+                varied: &[],
+                seeds: 1..=1,
+                shard: None,
+                threads: 1,
+                stopped: &|| false,
+            };
+            winstorm::explore::begin_sweep(&plan, &options).expect("a sweep").combinations[0].plan
+        });
+        assert_eq!(plans[0], plans[1], "{shipped}");
+    }
+}

@@ -530,6 +530,9 @@ fn the_same_command_goes_on_where_a_killed_sweep_was() {
     let (cut, whole) = (out("cut"), out("whole"));
     killed(&path, &cut, "-KILL", "unfinished-1.jsonl");
     // A power cut may take half of the last row.
+    assert!(
+        stderr(&expect_code(2, &["chart", text(&cut)])).contains("finish it with `winstorm sweep")
+    );
     let rows = cut.join("unfinished-1.jsonl");
     let text_of = fs::read_to_string(&rows).expect("rows");
     fs::write(&rows, &text_of[..text_of.trim_end().len() - 40]).expect("written");

@@ -14,11 +14,13 @@ use crate::wins::{
     LoadedStore, NameRecord, NameTable, Owner, StoreError, StoreOp, VersionId, WinsOutput,
 };
 use redb::StorageBackend;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Places in the file that bear the number of the last commit. All must have it, as `redb` needs every page
 /// that its checksums cover: so a commit that a crash interrupts seldom counts by luck.
 const MARKS: u64 = 4;
+/// Names remembered, to tell a record that changes again and again from many that change once.
+const REWRITTEN_MAX: usize = 16;
 
 /// What outlives the service.
 #[derive(Debug, Default)]
@@ -31,6 +33,8 @@ pub struct TableStore {
     /// What takes back the changes since the last commit, the oldest first, and how many of them are records.
     undo: Outbox<StoreOp>,
     changed: u64,
+    /// The last names among them whose records were there before.
+    rewritten: VecDeque<[u8; 16]>,
     /// The same for the last commits, as far as they are not known to be durable.
     in_flight: Vec<Outbox<StoreOp>>,
     commits: u64,
@@ -46,6 +50,7 @@ impl TableStore {
         let mut counted = 0;
         if file.len()? == 0 {
             *self = TableStore::default();
+            file.set_len(FileShape::BYTES_AT_CREATION)?;
             file.set_len(FileShape(0).bytes())?;
         } else {
             let numbers = (0..MARKS).map(|mark| {
@@ -54,10 +59,12 @@ impl TableStore {
                     .map(|()| u64::from_be_bytes(number))
             });
             counted = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
+            FileShape(self.records).make_room(&file)?;
             file.move_pages(FileShape(self.records).read_at_start(), 0)?;
         }
         (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
         let mut table = std::mem::take(&mut self.resting);
+        self.rewritten.clear();
         let open = std::mem::take(&mut self.undo);
         self.take_back(&open, &mut table);
         while self.commits > counted
@@ -117,7 +124,15 @@ impl TableStore {
     /// Takes a [`WinsOutput::Undo`]; its bytes are in `out`.
     pub fn note_undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         self.records += u64::from(matches!(op, StoreOp::Delete { .. }));
-        self.changed += 1;
+        // Every member that comes writes the record of its group anew, which is on the same page each time.
+        let (StoreOp::Put { record: bytes } | StoreOp::Delete { key: bytes }) = *op else { return };
+        let name = out.bytes(bytes).first_chunk().copied().unwrap_or_default();
+        let is_again = matches!(op, StoreOp::Put { .. }) && self.rewritten.contains(&name);
+        self.changed += u64::from(!is_again);
+        if matches!(op, StoreOp::Put { .. }) && !is_again {
+            self.rewritten.truncate(REWRITTEN_MAX - 1);
+            self.rewritten.push_front(name);
+        }
         let op = op.copied(out, &mut self.undo);
         self.undo.push(op);
     }
@@ -131,9 +146,7 @@ impl TableStore {
             return Ok(());
         };
         let shape = FileShape(self.records);
-        if shape.bytes() > file.len()? {
-            file.set_len(shape.bytes())?;
-        }
+        shape.make_room(file)?;
         let (read, written) = shape.moved_by(self.changed);
         file.move_pages(read, written - (MARKS - 1))?;
         let mut page = [0; PAGE_BYTES];
@@ -142,6 +155,7 @@ impl TableStore {
         // The header is no whole page.
         file.write(0, &page[..8])?;
         (self.commits, self.changed) = (self.commits + 1, 0);
+        self.rewritten.clear();
         self.in_flight.push(std::mem::take(&mut self.undo));
         Ok(file.sync_data()?)
     }
@@ -153,7 +167,11 @@ impl TableStore {
 
     /// The server is gone, and has left this table.
     pub fn close(&mut self, table: NameTable) {
-        (self.resting, self.file) = (table, None);
+        self.resting = table;
+        // Unless its machine is dead, `redb` gives room back, which it needs again to open.
+        if let Some(file) = self.file.take() {
+            let _ = file.len().and_then(|len| file.set_len(len - PAGE_BYTES as u64));
+        }
     }
 }
 
@@ -171,6 +189,7 @@ impl FileShape {
     /// A tree of so many leaves stays in the cache.
     const LEAVES_CACHED: u64 = 8;
     const SYNCS_AT_START: u32 = 5;
+    const BYTES_AT_CREATION: u64 = 1032 << 10;
 
     fn leaves(self) -> u64 {
         self.0.div_ceil(FileShape::LEAF).max(1)
@@ -180,6 +199,10 @@ impl FileShape {
     fn bytes(self) -> u64 {
         const SMALLEST: u64 = 300 << 10;
         SMALLEST * (self.0 * 200).div_ceil(SMALLEST).next_power_of_two()
+    }
+
+    fn make_room(self, file: &DiskFile) -> std::io::Result<()> {
+        if self.bytes() > file.len()? { file.set_len(self.bytes()) } else { Ok(()) }
     }
 
     /// Every page is checked.
