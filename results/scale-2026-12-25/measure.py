@@ -2,7 +2,7 @@
 """Large runs and sweeps of two builds, in turn: `measure.py OLD NEW [PART..]` prints the tables of README.md.
 
 OLD is the release build of commit 10163cb, NEW one made by `cargo build --profile dist`: both have link-time
-optimisation. The parts are hundred, beside, million, overload and sweep; all but overload if none is named.
+optimisation. The parts are hundred, beside, million, overload, sweep and together; all but overload if none is named.
 """
 
 import json
@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -19,7 +20,9 @@ OLD, NEW = (str(Path(it).resolve()) for it in sys.argv[1:3])
 WORK = tempfile.TemporaryDirectory()
 MILLION = ROOT / "scenarios/storms/million.toml"
 MAIN_JOB = "scenarios/wins/primary-failover.toml"
+T = M = None
 PAIRS = 3
+ROUNDS, SEEDS = 5, 40
 
 
 def storm(clients, more="", of_server=lambda region: ""):
@@ -45,7 +48,7 @@ def cost(*command):
     child = subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     printed = child.stdout.read()
     _, status, used = os.wait4(child.pid, 0)
-    assert os.waitstatus_to_exitcode(status) in (0, 1), command
+    assert os.waitstatus_to_exitcode(status) in (0, 1, 5), command
     return used.ru_utime + used.ru_stime, time.monotonic() - begun, used.ru_maxrss / 1024, printed
 
 
@@ -55,7 +58,8 @@ def medians(rounds):
 
 def row(what, figures, digest=""):
     cpu, wall, mb = figures[:3]
-    print(f"| {what} | {cpu:.1f} | {wall:.1f} | {mb:.0f} | {cpu / T:.2f} | {wall / T:.2f} | {mb / M:.3f} | {digest} |", flush=True)
+    ratios = f"{cpu / T:.2f} | {wall / T:.2f} | {mb / M:.3f}" if T else "| |"
+    print(f"| {what} | {cpu:.1f} | {wall:.1f} | {mb:.0f} | {ratios} | {digest} |", flush=True)
 
 
 def run(what, path, threads):
@@ -95,25 +99,49 @@ def overload():
     print(f"\n```\n{figures[3]}```")
 
 
+def old_main_job():
+    """Each build runs the file of its own commit: the same story, with one expectation more in the new one."""
+    path = Path(WORK.name) / "old.toml"
+    path.write_bytes(subprocess.check_output(["git", "-C", ROOT, "show", f"10163cb:{MAIN_JOB}"]))
+    return path
+
+
+def together():
+    """Both builds at once on one core: whatever the machine does, it does to both."""
+
+    def processor_time(side):
+        with tempfile.TemporaryDirectory() as out:
+            return cost("taskset", "-c", 0, side[0], "sweep", side[1], "--seeds", "1..120", "--jobs", 1, "--out", out)[0]
+
+    print("\n| the main job, 120 seeds at once on one core | 10163cb, s | new, s | ratio |\n|---|---|---|---|")
+    for nth in range(PAIRS):
+        with ThreadPoolExecutor() as pool:
+            old, new = pool.map(processor_time, [(OLD, old_main_job()), (NEW, ROOT / MAIN_JOB)])
+        print(f"| round {nth + 1} | {old:.1f} | {new:.1f} | {old / new:.2f} |", flush=True)
+
+
 def sweep():
-    # Each build runs the file of its own commit: the story is the same, but some keys have other names.
-    old_job = Path(WORK.name) / "old.toml"
-    old_job.write_bytes(subprocess.check_output(["git", "-C", ROOT, "show", f"10163cb:{MAIN_JOB}"]))
-    sides = [(OLD, old_job, 1), (NEW, ROOT / MAIN_JOB, 1), (NEW, ROOT / MAIN_JOB, 2)]
+    sides = [(OLD, old_main_job(), 1), (NEW, ROOT / MAIN_JOB, 1), (NEW, ROOT / MAIN_JOB, 2)]
 
     def rate(program, path, jobs):
         with tempfile.TemporaryDirectory() as out:
-            return 100 / cost(program, "sweep", path, "--seeds", "1..100", "--jobs", jobs, "--out", out)[1]
+            return SEEDS / cost(program, "sweep", path, "--seeds", f"1..{SEEDS}", "--jobs", jobs, "--out", out)[1]
 
-    old, one, two = medians([[rate(*side) for side in sides] for _ in range(PAIRS)])
-    print("\n| the main job, 100 seeds | seeds a second | ratio |\n|---|---|---|")
-    print(f"| 10163cb, one job | {old:.2f} | |\n| one job | {one:.2f} | {one / old:.2f} of 10163cb |")
-    print(f"| two jobs | {two:.2f} | {two / one:.2f} of one job |")
+    def side_by_side():
+        """What the machine gives two programs that share nothing."""
+        with ThreadPoolExecutor() as pool:
+            return sum(pool.map(lambda _: rate(*sides[1]), range(2)))
+
+    rounds = [[*(rate(*side) for side in sides), side_by_side()] for _ in range(ROUNDS)]
+    print(f"\n| the main job, {SEEDS} seeds | seeds a second | median ratio | least and most |\n|---|---|---|---|")
+    for place, (what, of) in enumerate([("10163cb, one job", 0), ("one job, to 10163cb", 0), ("two jobs, to one", 1), ("two programs, to one", 1)]):
+        rates, ratios = [it[place] for it in rounds], [it[place] / it[of] for it in rounds]
+        print(f"| {what} | {statistics.median(rates):.2f} | {statistics.median(ratios):.2f} | {min(ratios):.2f} to {max(ratios):.2f} |")
 
 
-parts = sys.argv[3:] or ["hundred", "beside", "million", "sweep"]
-if parts != ["sweep"]:
+parts = sys.argv[3:] or ["hundred", "beside", "million", "sweep", "together"]
+if {"hundred", "million"} & set(parts):
     hundred()
-for part in (beside, million, overload, sweep):
+for part in (beside, million, overload, sweep, together):
     if part.__name__ in parts:
         part()

@@ -283,12 +283,12 @@ impl Disk {
     pub fn submit(&self, now: SimTime) -> Option<SimTime> {
         let mut state = self.state();
         state.settle(now);
-        let first = state.journal.iter().position(|op| op.times.is_none());
-        if first.is_none() && state.read_cost.is_zero() {
+        let first = state.journal.partition_point(|op| op.times.is_some());
+        if first == state.journal.len() && state.read_cost.is_zero() {
             return None;
         }
         let mut at = state.busy_until.max(now) + std::mem::take(&mut state.read_cost);
-        for op in state.journal.iter_mut().skip(first.unwrap_or(usize::MAX)) {
+        for op in state.journal.range_mut(first..) {
             let begin = at;
             at += op.cost;
             op.times = Some((begin, at));
@@ -485,16 +485,16 @@ impl DiskState {
 
     /// Forgets what has become durable by `now`: everything that a completed sync of its file follows.
     fn settle(&mut self, now: SimTime) {
-        let done = |op: &DiskOperation| op.times.is_some_and(|(_, end)| end <= now);
-        while let Some(sync) =
-            self.journal.iter().rposition(|op| matches!(op.change, DiskChange::Sync) && done(op))
+        // The device works in order, so what is done stands first: behind a long commit thousands may wait.
+        let is_done = |op: &DiskOperation| op.times.is_some_and(|(_, end)| end <= now);
+        while let Some(sync) = self
+            .journal
+            .range(..self.journal.partition_point(is_done))
+            .rposition(|op| matches!(op.change, DiskChange::Sync))
         {
             let file = self.journal[sync].file;
-            let mut index = 0;
-            self.journal.retain(|op| {
-                index += 1;
-                index - 1 > sync || op.file != file
-            });
+            let others = Vec::from_iter(self.journal.drain(..=sync).filter(|op| op.file != file));
+            others.into_iter().rev().for_each(|op| self.journal.push_front(op));
         }
     }
 

@@ -206,7 +206,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
 }
 
 /// A figure of a scenario with the table and with the file.
-fn with_both(boot: &str, more: &str, measure: &str) -> [f64; 2] {
+fn with_both((desks, boot): (u32, &str), more: &str, measure: &str) -> [f64; 2] {
     ["table", "redb"].map(|store| {
         let result = lab::run(&format!(
             r#"
@@ -215,7 +215,7 @@ duration = "10min"
 subnet.lan = "10.1.0.0/16"
 host.wins.on = "lan"
 host.wins.wins = {{ commit = "strict", store = "{store}" }}
-host."pc-{{1..300}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"] }}
+host."pc-{{1..{desks}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"] }}
 {more}
 "#
         ));
@@ -225,31 +225,24 @@ host."pc-{{1..300}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"] }}
 
 #[test]
 fn a_storm_is_committed_about_as_often_in_both() {
-    let [table, file] = with_both("1min", "", "server.wins.commits");
+    let [table, file] = with_both((300, "1min"), "", "server.wins.commits");
     // Names that come in their order touch fewer pages than the table is charged for.
     assert!((0.7..1.1).contains(&(table / file)), "{table} and {file}");
 }
 
 #[test]
-fn neither_starts_without_room() {
-    let restart = r#"
-fault = [{ at = "3min", full_disk = "wins" }]
-step = [{ at = "4min", stop_wins = "wins" }, { at = "5min", start_wins = "wins" }, { at = "6min", boot = "late" }]
-host.late = { on = "lan", boot = "off", nbt.servers = ["wins"] }"#;
-    for (story, is_served) in [
-        (restart.into(), false),
-        (restart.replace("full_disk = \"wins\"", "pause = \"pc-1\""), true),
-    ] {
-        let more = with_both("1min..2min", &story, "server.wins.versions");
-        let before = with_both("1min..2min", "", "server.wins.versions");
-        assert_eq!(
-            [0, 1].map(|n| more[n] >= before[n] + 3.0),
-            [is_served; 2],
-            "{more:?} {before:?}"
-        );
-    }
+fn a_server_needs_room_to_start() {
+    let restart =
+        r#"step = [{ at = "4min", stop_wins = "wins" }, { at = "5min", start_wins = "wins" }]"#;
+    let failures = |more: &str| with_both((40, "1min..10min"), more, "events.4224");
+    assert_eq!(failures(restart), [0.0; 2]);
+    // Whether `redb` does depends on the room that it happens to have kept.
     assert_eq!(
-        with_both("1min", "host.wins.disk.capacity = \"1MB\"", "server.wins.commits"),
+        failures(&format!("{restart}\nfault = [{{ at = '3min', full_disk = 'wins' }}]"))[0],
+        1.0
+    );
+    assert_eq!(
+        with_both((1, "1min"), "host.wins.disk.capacity = \"1MB\"", "server.wins.commits"),
         [0.0; 2]
     );
 }

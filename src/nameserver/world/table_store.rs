@@ -59,7 +59,6 @@ impl TableStore {
                     .map(|()| u64::from_be_bytes(number))
             });
             counted = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
-            FileShape(self.records).make_room(&file)?;
             file.move_pages(FileShape(self.records).read_at_start(), 0)?;
         }
         (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
@@ -146,7 +145,9 @@ impl TableStore {
             return Ok(());
         };
         let shape = FileShape(self.records);
-        shape.make_room(file)?;
+        if shape.bytes() > file.len()? {
+            file.set_len(shape.bytes())?;
+        }
         let (read, written) = shape.moved_by(self.changed);
         file.move_pages(read, written - (MARKS - 1))?;
         let mut page = [0; PAGE_BYTES];
@@ -168,7 +169,7 @@ impl TableStore {
     /// The server is gone, and has left this table.
     pub fn close(&mut self, table: NameTable) {
         self.resting = table;
-        // Unless its machine is dead, `redb` gives room back, which it needs again to open.
+        // Unless its machine is dead, `redb` gives room back, which its next commit often needs again.
         if let Some(file) = self.file.take() {
             let _ = file.len().and_then(|len| file.set_len(len - PAGE_BYTES as u64));
         }
@@ -199,10 +200,6 @@ impl FileShape {
     fn bytes(self) -> u64 {
         const SMALLEST: u64 = 300 << 10;
         SMALLEST * (self.0 * 200).div_ceil(SMALLEST).next_power_of_two()
-    }
-
-    fn make_room(self, file: &DiskFile) -> std::io::Result<()> {
-        if self.bytes() > file.len()? { file.set_len(self.bytes()) } else { Ok(()) }
     }
 
     /// Every page is checked.

@@ -142,11 +142,11 @@ impl WinsPart {
             Observation::State { name, .. }
             | Observation::MembersChanged { name }
             | Observation::VersionAssigned { name, .. }
-            | Observation::ReplicaApplied { name, .. } => {
-                if self.touched.last() != Some(&(name, false)) {
-                    let is_new = matches!(observation, Observation::State { before: None, .. });
-                    self.touched.push((name, is_new));
-                }
+            | Observation::ReplicaApplied { name, .. }
+                if self.touched.last() != Some(&(name, false)) =>
+            {
+                let is_new = matches!(observation, Observation::State { before: None, .. });
+                self.touched.push((name, is_new));
             }
             Observation::Logged(event, about) => self.log(event, about, desk),
             _ => {}

@@ -278,7 +278,7 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
     Some(of_record(build, says, servers, (name, scope, true), move |record| {
-        record.as_deref().is_some_and(&fits)
+        record.is_some_and(&fits)
     }))
 }
 

@@ -101,11 +101,10 @@ fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: Left) -> Result<
     for (owner, from, at) in [(SUBJECT, 0, 1), (PARTNER, 1, 0)] {
         let there = &world.servers[at].core().names;
         for record in world.servers[from].core().names.iter() {
-            let record = record.to_owned();
             if record.owner.address() != owner || record.state == RecordState::Released {
                 continue;
             }
-            let copy = there.get(&record.name, &ScopeId::none()).map(|copy| copy.to_owned());
+            let copy = there.get(&record.name, &ScopeId::none());
             let same = copy.as_ref().is_some_and(|copy| {
                 (copy.owner, copy.version, copy.state)
                     == (record.owner, record.version, record.state)
