@@ -47,6 +47,12 @@ fn the_summary_says_that_servers_are_overloaded() {
         ))
     };
     assert!(!remarks("vary.servers=of-today").contains("remarks"));
+    // In its full size it is burst handling that keeps the queues short.
+    let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).remarks.concat();
+    assert!(
+        burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),
+        "{burst}"
+    );
     let said = remarks("vary.servers=of-1996");
     assert!(
         said.contains("wins-2: overloaded;") && said.contains("requests found the queue full"),

@@ -80,6 +80,7 @@ struct MeasuredServer {
     counts: Counts,
     started: SimTime,
     waited_for_versions: bool,
+    had_burst: bool,
 }
 
 pub(super) struct WinsMeasures {
@@ -127,6 +128,7 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
             counts,
             started: SimTime::ZERO,
             waited_for_versions: false,
+            had_burst: false,
         }
     };
     let grain = SimDuration(plan.duration.0 / 2000);
@@ -217,9 +219,20 @@ impl WinsMeasures {
         };
         let dropped = self.servers.iter().map(|it| it.counts.get(&QUEUE_DROPPED)).sum();
         let waits = self.counts.get(&NO_VERSION);
-        let overload = (dropped > 0).then(|| {
-            let who = named(|it| it.counts.get(&QUEUE_DROPPED) > 0);
-            format!("{who}: overloaded; {} found the queue full", so_many(dropped, "request"))
+        let early = self.counts.get(&BURST_ANSWERED);
+        let signs = [
+            (early > 0).then(|| {
+                format!(
+                    "{} answered by burst handling, to be repeated soon",
+                    so_many(early, "registration")
+                )
+            }),
+            (dropped > 0).then(|| format!("{} found the queue full", so_many(dropped, "request"))),
+        ];
+        let signs = Vec::from_iter(signs.into_iter().flatten());
+        let overload = (!signs.is_empty()).then(|| {
+            let who = named(|it| it.had_burst || it.counts.get(&QUEUE_DROPPED) > 0);
+            format!("{who}: overloaded; {}", signs.join("; "))
         });
         overload.into_iter().chain((waits > 0).then(|| {
             let (who, changes) = (named(|it| it.waited_for_versions), so_many(waits, "change"));
@@ -230,7 +243,8 @@ impl WinsMeasures {
     }
 
     fn observed(&mut self, s: usize, seen: &Observation, at: SimTime) {
-        let MeasuredServer { counts: own, started, waited_for_versions, .. } = &mut self.servers[s];
+        let MeasuredServer { counts: own, started, waited_for_versions, had_burst, .. } =
+            &mut self.servers[s];
         let all = &mut self.counts;
         match *seen {
             Observation::Answered { positive, request, .. } => {
@@ -242,7 +256,10 @@ impl WinsMeasures {
                 all.add(&NO_VERSION, 1);
                 *waited_for_versions = true;
             }
-            Observation::BurstAnswered { .. } => all.add(&BURST_ANSWERED, 1),
+            Observation::BurstAnswered { .. } => {
+                all.add(&BURST_ANSWERED, 1);
+                *had_burst = true;
+            }
             Observation::ChallengeBegan { .. } => all.add(&CHALLENGES, 1),
             Observation::Conflict { .. } => all.add(&REPLICA_CONFLICTS, 1),
             Observation::Notified { .. } => own.add(&NOTIFICATIONS, 1),
