@@ -26,12 +26,12 @@ ROUNDS, SEEDS = 5, 40
 
 
 def storm(clients, more="", of_server=lambda region: ""):
-    """million.toml with fewer clients and default servers, in words that the old build knows too."""
+    """million.toml with fewer clients. Without `more` it has default servers, and the old build knows its words."""
     text = MILLION.read_text()
     text = text[: text.index("# A thousandth")] + text[text.index("[subnet]") : text.index("[vary.servers]")]
     lines = []
     for line in text.replace("125000", str(clients // 8)).splitlines():
-        if not line.startswith(("cpu =", "disk =")):
+        if more or not line.startswith(("cpu =", "disk =")):
             lines.append(line)
         if line.startswith("[host.wins-"):
             lines.append(of_server(int(line[-2])))
