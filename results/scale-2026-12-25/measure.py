@@ -111,9 +111,9 @@ def together():
 
     def processor_time(side):
         with tempfile.TemporaryDirectory() as out:
-            return cost("taskset", "-c", 0, side[0], "sweep", side[1], "--seeds", "1..120", "--jobs", 1, "--out", out)[0]
+            return cost("taskset", "-c", 0, side[0], "sweep", side[1], "--seeds", f"1..{SEEDS}", "--jobs", 1, "--out", out)[0]
 
-    print("\n| the main job, 120 seeds at once on one core | 10163cb, s | new, s | ratio |\n|---|---|---|---|")
+    print(f"\n| the main job, {SEEDS} seeds at once on one core | 10163cb, s | new, s | ratio |\n|---|---|---|---|")
     for nth in range(PAIRS):
         with ThreadPoolExecutor() as pool:
             old, new = pool.map(processor_time, [(OLD, old_main_job()), (NEW, ROOT / MAIN_JOB)])

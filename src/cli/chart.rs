@@ -1,6 +1,6 @@
 //! `winstorm chart`: folders of sweeps put together, in one table and one set of charts.
 
-use super::exit::{Exit, fault, of_sweep, unwritten};
+use super::exit::{Exit, fault, not_deterministic, of_sweep, unwritten};
 use super::files::{Named, distinct};
 use super::measures::{DRAWN, can_be_drawn};
 use super::run::SummaryFormat;
@@ -62,10 +62,7 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
         sweeps.push((name_of(folder), sweep));
     }
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
-        MergeError::Differs { .. } => {
-            eprintln!("NOT DETERMINISTIC: {why}");
-            Exit::NotDeterministic
-        }
+        MergeError::Differs { .. } => not_deterministic(&why),
         _ => {
             mistake!("these folders do not belong together: {why}")
         }

@@ -75,6 +75,12 @@ pub(super) fn fault(error: &dyn Display) -> Exit {
     Exit::Fault
 }
 
+/// Says how two runs differ that should have been the same.
+pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
+    eprintln!("NOT DETERMINISTIC: {how}");
+    Exit::NotDeterministic
+}
+
 /// Says why an output folder could not be used: a mistake if it is somebody else's.
 pub(super) fn unwritten(error: &OutputError) -> Exit {
     if error.is_refusal() { mistake!("{error}") } else { fault(error) }

@@ -1,6 +1,6 @@
 //! `winstorm sweep --share`: one of any number of programs that make a sweep in one folder.
 
-use super::exit::{Exit, fault, progress_bar, unwritten};
+use super::exit::{Exit, fault, not_deterministic, progress_bar, unwritten};
 use super::run::SummaryFormat;
 use super::signals::Signals;
 use super::sweep::{RUNS_MAX, broken, tell_of_twins, write_and_show};
@@ -137,9 +137,6 @@ pub(super) fn unshared(error: ShareError) -> Exit {
     match error {
         ShareError::Output(error) => unwritten(&error),
         ShareError::Other { .. } => mistake!("{error}"),
-        ShareError::Differs { .. } => {
-            eprintln!("NOT DETERMINISTIC: {error}");
-            Exit::NotDeterministic
-        }
+        ShareError::Differs { .. } => not_deterministic(&error),
     }
 }

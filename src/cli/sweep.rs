@@ -2,7 +2,8 @@
 
 use super::chosen::sets_seed;
 use super::exit::{
-    Exit, fault, of_sweep, print_json, print_styled, progress_bar, refused, style, tell, unwritten,
+    Exit, fault, not_deterministic, of_sweep, print_json, print_styled, progress_bar, refused,
+    style, tell, unwritten,
 };
 use super::files::apart_from;
 use super::measures::{DRAWN, can_be_drawn};
@@ -213,10 +214,7 @@ impl Rows {
                 .map_err(|why| unwritten(&folder.refused(&why)))?;
         }
         sweep.rows.sort_by_key(|row| (row.combination, row.seed));
-        sweep.keep_each_run_once().map_err(|error| {
-            eprintln!("NOT DETERMINISTIC: {error}");
-            Exit::NotDeterministic
-        })?;
+        sweep.keep_each_run_once().map_err(|error| not_deterministic(&error))?;
         if !sweep.rows.is_empty() {
             let planned = so_many(sweep.planned(), "run");
             eprintln!("goes on after {} of {planned}", sweep.rows.len());

@@ -185,7 +185,7 @@ impl Happenings {
         all.push(news);
     }
 
-    /// Adds a copy of what happened; not of addresses that it points at.
+    /// Adds a copy of what happened.
     #[inline]
     pub fn keep(&mut self, &Happening { at, host, what }: &Happening<'_>) {
         let plain = match what {

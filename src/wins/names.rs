@@ -163,7 +163,7 @@ impl NameTable {
     }
 
     /// A hint that this name will be looked for soon.
-    pub fn expect(&self, name: &NetbiosName, scope: &ScopeId) {
+    pub fn prefetch(&self, name: &NetbiosName, scope: &ScopeId) {
         self.by_name.prefetch(self.hash(name, scope));
     }
 

@@ -122,15 +122,21 @@ impl TableStore {
 
     /// Takes a [`WinsOutput::Undo`]; its bytes are in `out`.
     pub fn note_undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
-        self.records += u64::from(matches!(op, StoreOp::Delete { .. }));
-        // Every member that comes writes the record of its group anew, which is on the same page each time.
-        let (StoreOp::Put { record: bytes } | StoreOp::Delete { key: bytes }) = *op else { return };
-        let name = out.bytes(bytes).first_chunk().copied().unwrap_or_default();
-        let is_again = matches!(op, StoreOp::Put { .. }) && self.rewritten.contains(&name);
-        self.changed += u64::from(!is_again);
-        if matches!(op, StoreOp::Put { .. }) && !is_again {
-            self.rewritten.truncate(REWRITTEN_MAX - 1);
-            self.rewritten.push_front(name);
+        match *op {
+            StoreOp::Delete { .. } => {
+                self.records += 1;
+                self.changed += 1;
+            }
+            StoreOp::Put { record } => {
+                // Every member that comes writes the record of its group anew, on the same page each time.
+                let name = out.bytes(record).first_chunk().copied().unwrap_or_default();
+                if !self.rewritten.contains(&name) {
+                    self.changed += 1;
+                    self.rewritten.truncate(REWRITTEN_MAX - 1);
+                    self.rewritten.push_front(name);
+                }
+            }
+            _ => return,
         }
         let op = op.copied(out, &mut self.undo);
         self.undo.push(op);

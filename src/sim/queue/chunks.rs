@@ -84,12 +84,7 @@ impl Chunks {
     /// Gives back the chunk of one part of a bag.
     #[inline(always)]
     pub fn release_part(&mut self, places: &Range<u32>) {
-        self.release(places.start >> BITS);
-    }
-
-    /// Gives a chunk back.
-    #[inline(always)]
-    fn release(&mut self, chunk: u32) {
+        let chunk = places.start >> BITS;
         self.links[chunk as usize] = self.free;
         self.free = chunk;
     }

@@ -225,7 +225,7 @@ impl Replication {
         for (n, wire) in records.iter().enumerate() {
             // In a large table each name is a miss of the cache; so they overlap.
             if let Some(soon) = records.get(n + 4) {
-                ctx.core.names.expect(&soon.name, &soon.scope);
+                ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
             let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
             let again = record.clone();

@@ -76,6 +76,7 @@ impl News for NameKnown {}
 
 struct MeasuredServer {
     name: String,
+    address: Ipv4Addr,
     queue: Vec<(f64, f64)>,
     counts: Counts,
     started: SimTime,
@@ -84,8 +85,6 @@ struct MeasuredServer {
 }
 
 pub(super) struct WinsMeasures {
-    plan: Arc<Plan>,
-    hosts: Vec<HostRef>,
     places: ServerPlaces,
     servers: Vec<MeasuredServer>,
     /// What is closer together than this shares a point of a chart.
@@ -120,10 +119,11 @@ impl ServerPlaces {
 pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     let hosts = Vec::from_iter(plan.wins_servers());
     let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
-    let server = |name| {
+    let server = |(&host, name)| {
         let counts = Counts::of(MEASURES, |measure| !measure.is_counter());
         MeasuredServer {
             name,
+            address: plan.server_address(host),
             queue: Vec::new(),
             counts,
             started: SimTime::ZERO,
@@ -133,10 +133,8 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     };
     let grain = SimDuration(plan.duration.0 / 2000);
     Some(Box::new(WinsMeasures {
-        plan: plan.clone(),
         places: ServerPlaces::of(plan, &hosts)?,
-        servers: names.iter().cloned().map(server).collect(),
-        hosts,
+        servers: hosts.iter().zip(names.clone()).map(server).collect(),
         grain,
         convergence: Convergence::new(names, grain),
         lost: LostNames::default(),
@@ -165,9 +163,8 @@ impl Watcher for WinsMeasures {
         out.under(Heading::Names).push(self.lost.measure(end));
         self.convergence.measures(end, out.under(Heading::Names));
         let name_of = |owner: Ipv4Addr| {
-            let server =
-                self.hosts.iter().copied().find(|&it| self.plan.server_address(it) == owner);
-            server.map_or_else(|| owner.to_string(), |server| self.plan.server_name(server))
+            let server = self.servers.iter().find(|it| it.address == owner);
+            server.map_or_else(|| owner.to_string(), |server| server.name.clone())
         };
         self.convergence.charts(end, &name_of, out);
         out.under(Heading::Servers).extend(self.counts.measures(&[]));

@@ -17,7 +17,6 @@ struct WinsWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     places: ServerPlaces,
-    has_clusters: bool,
     /// By server: what was told of its queue last.
     waiting: Vec<f64>,
     /// The server whose queue was looked at last in this event.
@@ -28,14 +27,7 @@ pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
     let servers: Vec<HostRef> = plan.wins_servers().collect();
     let waiting = vec![f64::NAN; servers.len()];
     let places = ServerPlaces::of(plan, &servers)?;
-    Some(Box::new(WinsWitness {
-        plan: plan.clone(),
-        servers,
-        places,
-        has_clusters: !plan.clusters().is_empty(),
-        waiting,
-        seen: None,
-    }))
+    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places, waiting, seen: None }))
 }
 
 impl Witness for WinsWitness {
@@ -144,9 +136,7 @@ impl Witness for WinsWitness {
 impl WinsWitness {
     fn look_at_queue(&mut self, place: usize, world: &World, out: &mut dyn Audience) {
         let server = self.servers[place];
-        let runs_at =
-            if self.has_clusters { serving(server, &self.plan, world) } else { server.id() };
-        let now = waiting(world.host(runs_at));
+        let now = waiting(world.host(serving(server, &self.plan, world)));
         if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
             out.tell(server, What::told(&OfServer::Waiting(now)));
         }
