@@ -14,10 +14,10 @@ mod clock;
 use clock::{median, seconds};
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::RunResult;
-use winstorm::scenario::{Plan, load_file};
-use winstorm::sim::World;
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{Plan, load_file};
+use winstorm_sim::World;
 
 const TURNS: usize = 3;
 const IDLE_DAY: &str = "scenarios/browser/idle-day.toml";
@@ -25,7 +25,8 @@ const MONDAY: &str = "scenarios/storms/monday-morning.toml";
 
 fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
     Arc::new(
-        load_file(Path::new(path), overrides).unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+        load_file(&winstorm::plugins(), Path::new(path), overrides)
+            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
     )
 }
 

@@ -19,9 +19,9 @@ use std::collections::BinaryHeap;
 use std::hint::black_box;
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::RunResult;
-use winstorm::scenario::{Plan, load, load_file, parse_moment};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{Plan, load, load_file, parse_moment};
 
 /// Turns each contender gets.
 const TURNS: usize = 5;
@@ -50,11 +50,15 @@ disk.quorum = { letter = "Q" }
 
 fn shipped(name: &str) -> Arc<Plan> {
     let path = format!("scenarios/cluster/{name}.toml");
-    Arc::new(load_file(Path::new(&path), &[]).unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
+    Arc::new(
+        load_file(&winstorm::plugins(), Path::new(&path), &[])
+            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+    )
 }
 
 fn bare() -> Arc<Plan> {
-    let plan = load("bare.toml", BARE, &[], &|name| Err(format!("no file {name}")));
+    let plan =
+        load(&winstorm::plugins(), "bare.toml", BARE, &[], &|name| Err(format!("no file {name}")));
     Arc::new(plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
 }
 

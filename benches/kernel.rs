@@ -25,9 +25,9 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use winstorm::base::{ActorId, Digest, Event, Scheduler, SimDuration, SimTime, TimerId, prefetch};
-use winstorm::sim::kernel::{Actors, Engine, Memory};
-use winstorm::sim::queue::Merged;
+use winstorm_base::{ActorId, Digest, Event, Scheduler, SimDuration, SimTime, TimerId, prefetch};
+use winstorm_sim::kernel::{Actors, Engine, Memory};
+use winstorm_sim::queue::Merged;
 
 const DELAY_MIN_NS: u64 = 100_000_000;
 const DELAY_MEAN_NS: f64 = 1e9;

@@ -15,16 +15,14 @@ mod clock;
 use clock::{median, seconds};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
-use winstorm::base::{ActorId, Event, Scheduler, SimDuration, SimTime, Streams, prefetch};
-use winstorm::net::{
-    Delivery, InterfaceId, MediumConfig, NETWORK_EVENT, Network, PacketHeader, Prefix, RouterConfig,
+use winstorm_base::{ActorId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams, prefetch};
+use winstorm_sim::kernel::{Actors, Kernel};
+use winstorm_sim::net::{
+    Delivery, InterfaceId, MediumConfig, NETWORK_EVENT, Network, PacketHeader, RouterConfig,
 };
-use winstorm::sim::kernel::{Actors, Kernel};
-use winstorm::wire::name_service::{
-    NamePacket, NbEntry, NbFlags, NodeType, PORT,
-    compose::{self, Responder},
-};
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_wire::name_service::compose::Responder;
+use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, PORT, compose};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const SUBNETS: usize = 10;
 /// Routers and subnets are the first actors.

@@ -18,14 +18,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use winstorm::base::{Outbox, WallTime};
-use winstorm::serve::StoreFile;
-use winstorm::wins::{
+use winstorm_base::{Outbox, WallTime};
+use winstorm_netbios::wins::{
     Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreCheckpoint, StoreError,
     StoreOp, StoreOptions, VersionId, WinsOutput, WinsStore,
 };
-use winstorm::wire::name_service::NodeType;
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_serve::StoreFile;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// A file that counts its syncs and the bytes written to it.
 #[derive(Clone, Debug)]

@@ -26,12 +26,12 @@ use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use storm::{Ask, Storm, compose_request, name_of};
-use winstorm::base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
-use winstorm::wins::{
+use winstorm_base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
+use winstorm_netbios::wins::{
     CommitMode, OperatorAction, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer,
     WinsVersion,
 };
-use winstorm::wire::ScopeId;
+use winstorm_wire::ScopeId;
 
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;

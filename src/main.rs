@@ -1,5 +1,5 @@
 //! Arguments in, exit code out.
 
 fn main() -> std::process::ExitCode {
-    winstorm::cli::main()
+    winstorm::cli::main(&winstorm::plugins())
 }

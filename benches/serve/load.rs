@@ -7,16 +7,14 @@
 
 use hdrhistogram::Histogram;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
-use std::io::{self, ErrorKind};
+use std::io;
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
-use winstorm::base::{Stream, Streams};
-use winstorm::wire::name_service::{
-    NbFlags, NodeType, Opcode, Rcode,
-    compose::{self, Claim},
-    peek,
-};
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_base::{Stream, Streams};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NbFlags, NodeType, Opcode, Rcode, compose, peek};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Silence after which a request is repeated.
 const RETRY: Duration = Duration::from_millis(1500);

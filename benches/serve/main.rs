@@ -17,7 +17,7 @@ use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::path::Path;
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
-use winstorm::wire::name_service::PORT;
+use winstorm_wire::name_service::PORT;
 
 const ALL: [Mix; 3] = [Mix::Mixed, Mix::Queries, Mix::Registrations];
 const HEAD: &str = "what                                ops/s    p50 us    p99 us    max us   retries failures wrong bursts";
@@ -159,8 +159,8 @@ impl Server {
         probe.set_read_timeout(Some(Duration::from_millis(50))).expect("a time-out");
         let mut query = Vec::new();
         let name = "UP".parse().expect("a name");
-        let scope = winstorm::wire::ScopeId::none();
-        winstorm::wire::name_service::compose::query(1, &name, &scope, false, &mut query);
+        let scope = winstorm_wire::ScopeId::none();
+        winstorm_wire::name_service::compose::query(1, &name, &scope, false, &mut query);
         let end = Instant::now() + Duration::from_secs(60);
         while Instant::now() < end {
             if probe.send(&query).is_ok() && probe.recv(&mut [0; 1024]).is_ok() {

@@ -22,6 +22,12 @@ impl<const HIGHEST_FIRST: bool> Misread for CutShort<HIGHEST_FIRST> {
     }
 }
 
+impl<const HIGHEST_FIRST: bool> From<CutShort<HIGHEST_FIRST>> for &'static str {
+    fn from(_: CutShort<HIGHEST_FIRST>) -> &'static str {
+        "a record that goes beyond the end"
+    }
+}
+
 /// Reads such a format whose numbers begin with their highest byte.
 pub type BigEndian<'a> = ByteReader<'a, CutShort<true>>;
 

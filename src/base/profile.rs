@@ -2,6 +2,7 @@
 
 /// Makes a struct and its `new` from one list. The values may use the arguments of `new`, and what its body
 /// defines.
+#[macro_export]
 macro_rules! profile {
     (
         $(#[$about:meta])* struct $name:ident;
@@ -23,4 +24,3 @@ macro_rules! profile {
         }
     };
 }
-pub(crate) use profile;

@@ -1,7 +1,8 @@
 //! Text for terminals and logs that may have come from anywhere.
 
 use std::borrow::Cow;
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 
 /// The text with control characters written out (`\\x1b`), except for ends of lines and tabs: what a file, a
 /// packet or an option holds must not move the cursor or hide a line.

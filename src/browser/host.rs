@@ -10,14 +10,14 @@ use super::fetch::{
 use super::io::{BrowserInput, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use super::list::{BrowseEntry, BrowseList};
 use super::profile::{BrowserConfig, DomainRole};
-use crate::base::{Machine, Now, Outbox, RestingStream, SimTime, Streams};
 use crate::wire::browse::{BrowseFrame, ServerType};
 use crate::wire::datagram::DatagramFlags;
-use crate::wire::name_calls::{NameCall, NameReply};
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams};
+use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 type BrowserOutbox = Outbox<BrowserOutput>;
 

@@ -2,13 +2,13 @@
 
 use super::fetch::{FetchFailure, FetchedList, SessionEvent};
 use super::profile::BrowserConfig;
-use crate::base::{ByteRange, SimDuration};
-use crate::wire::NetbiosName;
 use crate::wire::browse::FrameKind;
-use crate::wire::name_calls::{NameCall, NameReply};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use thiserror::Error;
+use winstorm_base::{ByteRange, SimDuration};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::{NameCall, NameReply};
 
 /// What can happen to the service. An `adapter` is a place among the host's addresses.
 #[derive(Clone, Debug)]

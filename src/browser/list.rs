@@ -2,10 +2,10 @@
 //! when.
 
 use super::fetch::ServerEntry;
-use crate::base::SimTime;
 use crate::wire::browse::{ServerType, name_of};
-use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Names that are new (true), or gone.
 pub(super) type ListChanges = Vec<(NetbiosName, bool)>;

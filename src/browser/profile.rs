@@ -2,10 +2,10 @@
 
 use super::fetch::SessionProfile;
 use super::planted::BrowserMistake;
-use crate::base::{DurationRange, SimDuration, profile};
-use crate::wire::NetbiosName;
 use crate::wire::browse::{BROWSER_VERSION_95, BROWSER_VERSION_NT, ServerType};
 use crate::wire::datagram::DatagramFlags;
+use winstorm_base::{DurationRange, SimDuration, profile};
+use winstorm_wire::NetbiosName;
 
 /// Whose browser it is; Windows in the order of its families.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -4,7 +4,7 @@
 //! not drop, so that a simulator need not wake a thousand hosts for each frame of each of them.
 
 use crate::wire::browse::{BrowseFrame, name_of};
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Stands for a group's local master announcements: their opcode, which is the suffix of no name.
 pub(super) const MASTER_NEWS: Suffix = Suffix(0x0F);

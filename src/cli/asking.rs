@@ -1,15 +1,15 @@
 //! What the commands that ask a real server have in common: where, from where, how long, and how to answer.
 
 use super::exit::{Exit, fault, print, print_json};
-use crate::base::SimDuration;
-use crate::scenario::parse_interval;
-use crate::serve::ask::{AskError, Asking, Reply, Request, ask, node_letter, rcode_words};
-use crate::wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
-use crate::wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::SimDuration;
+use winstorm_scenario::parse_interval;
+use winstorm_serve::ask::{AskError, Asking, Reply, Request, ask, node_letter, rcode_words};
+use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
+use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 
 /// What the argument for a name says of itself.
 pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in hexadecimal: CORP#1C \

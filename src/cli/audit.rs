@@ -1,10 +1,10 @@
 //! `winstorm audit`: who still depends on WINS.
 
 use super::exit::{Exit, print_styled, style};
-use crate::audit::WinsAudit;
-use crate::base::{visible, visible_json};
-use crate::wire::CodePage;
 use std::path::PathBuf;
+use winstorm_base::{visible, visible_json};
+use winstorm_import::audit::WinsAudit;
+use winstorm_wire::CodePage;
 
 /// So much output is written at once.
 const BUFFER_BYTES: usize = 1 << 16;

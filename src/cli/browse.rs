@@ -2,17 +2,16 @@
 
 use super::asking::{ReplyFormat, typed_name, unanswered};
 use super::exit::Exit;
-use crate::base::SimDuration;
-use crate::measure::figures::so_many;
-use crate::net::Prefix;
-use crate::scenario::parse_interval;
-use crate::serve::survey::{
-    Survey, SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey,
-};
-use crate::wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
+use winstorm_base::figures::so_many;
+use winstorm_base::{Prefix, SimDuration};
+use winstorm_scenario::parse_interval;
+use winstorm_serve::survey::{
+    Survey, SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey,
+};
+use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
 
 #[derive(Args, Debug)]
 #[command(

@@ -1,13 +1,13 @@
 //! `--pcap`: every frame of a run into one capture, an interface for each subnet and link direction.
 
-use crate::net::{Capture, Frame, FramePlace};
-use crate::report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
-use crate::report::{Folder, OutputError, PendingFile};
-use crate::scenario::Plan;
 use std::cell::RefCell;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::rc::Rc;
+use winstorm_report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
+use winstorm_report::{Folder, OutputError, PendingFile};
+use winstorm_scenario::Plan;
+use winstorm_sim::net::{Capture, Frame, FramePlace};
 
 /// The file's name in the output folder.
 pub(super) const FILE: &str = "packets.pcapng";

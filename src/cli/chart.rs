@@ -6,14 +6,15 @@ use super::measures::{DRAWN, can_be_drawn};
 use super::run::SummaryFormat;
 use super::share::unshared;
 use super::sweep::write_and_show;
-use crate::measure::merge::MergeError;
-use crate::measure::sweep::Sweep;
-use crate::report::{
+use clap::Args;
+use std::path::{Path, PathBuf};
+use winstorm_report::{
     Extras, Folder, Share, compare_sweeps, path_word, read_sweep, share_command, shell_line,
     sweep_command,
 };
-use clap::Args;
-use std::path::{Path, PathBuf};
+use winstorm_scenario::Plugins;
+use winstorm_scenario::metrics::merge::MergeError;
+use winstorm_scenario::metrics::sweep::Sweep;
 
 /// More commands than this are not printed: a part of so many is run by other means.
 const COMMANDS_MAX: usize = 20;
@@ -39,9 +40,12 @@ pub(super) struct ChartArguments {
     format: SummaryFormat,
 }
 
-pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
-    can_be_drawn(&arguments.measure)?;
-    let shares = arguments.folders.iter().map(|folder| Share::find(folder).map_err(unshared));
+pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
+    can_be_drawn(plugins, &arguments.measure)?;
+    let shares = arguments
+        .folders
+        .iter()
+        .map(|folder| Share::find(plugins.catalogue(), folder).map_err(unshared));
     let shares = shares.collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
     let turn = match (&shares[..], &arguments.out) {
@@ -57,7 +61,7 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
     };
     let (mut sweeps, mut parts) = (Vec::new(), Vec::new());
     for (folder, share) in arguments.folders.iter().zip(&shares) {
-        let sweep = share.as_ref().map_or_else(|| from_tables(folder), from_blocks)?;
+        let sweep = share.as_ref().map_or_else(|| from_tables(plugins, folder), from_blocks)?;
         parts.push(SweepPart::of(folder, &sweep, share.is_some()));
         sweeps.push((name_of(folder), sweep));
     }
@@ -82,9 +86,9 @@ pub(super) fn main(arguments: &ChartArguments) -> Result<Exit, Exit> {
     Ok(of_sweep(&whole))
 }
 
-fn from_tables(folder: &Path) -> Result<Sweep, Exit> {
+fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
-    read_sweep(&read).map_err(|error| match Folder::unfinished_in(folder) {
+    read_sweep(plugins.catalogue(), &read).map_err(|error| match Folder::unfinished_in(folder) {
         Some(why) => mistake!("`{}` has no results yet: {why}", folder.display()),
         None => mistake!("`{}` is no folder of a sweep or run: {error}", folder.display()),
     })

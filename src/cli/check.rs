@@ -2,13 +2,13 @@
 //! could fail at all.
 
 use super::exit::{Exit, fault, print, refused, tell};
-use crate::explore::{WithoutEach, threads, without_each_entry};
-use crate::measure::figures::so_many;
-use crate::scenario::{Plan, SMALL, closing_line, load_file};
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
+use winstorm_base::figures::so_many;
+use winstorm_explore::{WithoutEach, threads, without_each_entry};
+use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, load_file};
 
 #[derive(Args, Debug)]
 pub(super) struct CheckArguments {
@@ -22,13 +22,13 @@ pub(super) struct CheckArguments {
     each_entry: bool,
 }
 
-pub(super) fn main(arguments: &CheckArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit, Exit> {
     let (mut mistakes, mut bad_files) = (0, 0);
     let mut plans = Vec::new();
     for file in &arguments.files {
-        match load_file(file, &[]) {
+        match load_file(plugins, file, &[]) {
             Ok(plan) if arguments.each_entry => {
-                let small = plan.has_small.then(|| load_file(file, &[SMALL.into()]));
+                let small = plan.has_small.then(|| load_file(plugins, file, &[SMALL.into()]));
                 // The small size was checked with the file.
                 let plan = small.and_then(Result::ok).unwrap_or(plan);
                 plans.push((file.display().to_string(), Arc::new(plan)));

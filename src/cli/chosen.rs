@@ -1,11 +1,11 @@
 //! The options that choose one run: the same for every command that is about one.
 
 use super::exit::{Exit, refused, tell};
-use crate::base::SimTime;
-use crate::scenario::{Plan, SMALL, load_file, parse_moment};
 use clap::Args;
 use std::path::PathBuf;
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::{Plan, Plugins, SMALL, load_file, parse_moment};
 
 #[derive(Args, Debug)]
 pub(super) struct ChosenRun {
@@ -25,11 +25,11 @@ pub(super) struct ChosenRun {
 
 impl ChosenRun {
     /// Its plan; notes and mistakes are told.
-    pub fn load(&self) -> Result<Arc<Plan>, Exit> {
+    pub fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
         if let (Some(seed), Some(set)) = (self.seed, sets_seed(&self.set)) {
             return Err(mistake!("--seed {seed} --set {set}: leave out one of them"));
         }
-        let plan = load_file(&self.file, &self.overrides()).map_err(refused)?;
+        let plan = load_file(plugins, &self.file, &self.overrides()).map_err(refused)?;
         tell(&plan.notes);
         Ok(Arc::new(plan))
     }

@@ -3,10 +3,11 @@
 use super::exit::{Exit, print_json, print_styled, style};
 use super::failed::{CODES, ChosenFailure};
 use super::run::SummaryFormat;
-use crate::measure::figures::so_many;
-use crate::measure::{NearRun, NonePasses};
-use crate::report::{about_failure, diff_json, diff_text};
 use clap::Args;
+use winstorm_base::figures::so_many;
+use winstorm_report::{about_failure, diff_json, diff_text};
+use winstorm_scenario::Plugins;
+use winstorm_scenario::metrics::{NearRun, NonePasses};
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -24,8 +25,8 @@ pub(super) struct DiffArguments {
     format: SummaryFormat,
 }
 
-pub(super) fn main(arguments: &DiffArguments) -> Result<Exit, Exit> {
-    let failed = arguments.chosen.find()?;
+pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find(plugins)?;
     let other = match arguments.with {
         Some(seed) if seed == failed.result.seed => {
             return Err(mistake!("--with {seed}: that is the same run"));

@@ -1,13 +1,13 @@
 //! How the program ends, and what it says before.
 
-use crate::base::{visible, visible_json};
-use crate::measure::sweep::Sweep;
-use crate::measure::{Note, Verdict};
-use crate::report::{OutputError, Style};
 use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
+use winstorm_base::{visible, visible_json};
+use winstorm_report::{OutputError, Style};
+use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::{Note, Verdict};
 
 /// How the program ends, with the code that a shell or a scheduler sees: for a signal 128 and its number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -1,9 +1,9 @@
 //! `winstorm explain`: the expanded plan, for a person.
 
 use super::exit::{Exit, print, refused, tell};
-use crate::scenario::{explain, load_file};
 use clap::Args;
 use std::path::PathBuf;
+use winstorm_scenario::{Plugins, explain, load_file};
 
 #[derive(Args, Debug)]
 pub(super) struct ExplainArguments {
@@ -15,8 +15,8 @@ pub(super) struct ExplainArguments {
     set: Vec<String>,
 }
 
-pub(super) fn main(arguments: &ExplainArguments) -> Result<Exit, Exit> {
-    let plan = load_file(&arguments.file, &arguments.set).map_err(refused)?;
+pub(super) fn main(plugins: &Plugins, arguments: &ExplainArguments) -> Result<Exit, Exit> {
+    let plan = load_file(plugins, &arguments.file, &arguments.set).map_err(refused)?;
     tell(&plan.notes);
     print(&explain(&plan)).map(|()| Exit::Success)
 }

@@ -3,12 +3,12 @@
 use super::chosen::ChosenRun;
 use super::exit::{Exit, fault, progress_bar};
 use super::signals::Signals;
-use crate::base::SimTime;
-use crate::explore::{Inquest, InquestError, RunOptions, run};
-use crate::measure::{ExpectationResult, RunResult, Verdict};
-use crate::scenario::Plan;
 use clap::Args;
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_explore::{Inquest, InquestError, RunOptions, run};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
+use winstorm_scenario::{Plan, Plugins};
 
 /// Exit codes of these commands.
 pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake in usage or \
@@ -33,8 +33,8 @@ pub(super) struct FailedRun {
 
 impl ChosenFailure {
     /// Runs it. If it does not fail, that is said and the command ends.
-    pub fn find(&self) -> Result<FailedRun, Exit> {
-        let (plan, signals) = (self.run.load()?, Signals::listen());
+    pub fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
+        let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
         let bar =
             progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the run that fails");
         let mut progress = |at: SimTime| {
@@ -55,7 +55,7 @@ impl ChosenFailure {
             let open =
                 open.map(|one| format!(" (`{}` could not be judged: {})", one.title(), one.detail));
             eprintln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
-            eprintln!("look for one that does:  {}", crate::report::search_command(&result));
+            eprintln!("look for one that does:  {}", winstorm_report::search_command(&result));
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);

@@ -2,12 +2,12 @@
 //! did not write.
 
 use super::exit::Exit;
-use crate::serve::{StoreFile, file_number, folder_of, journal_path, recording_begins};
-use crate::wins::{identify, is_database};
 use std::fs;
 use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use winstorm_netbios::wins::{identify, is_database};
+use winstorm_serve::{StoreFile, file_number, folder_of, journal_path, recording_begins};
 
 /// Symbolic links followed to a file that is still to be made; as many as Linux follows.
 const LINKS_MAX: usize = 40;

@@ -5,17 +5,18 @@ use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct};
 use super::pull::PartnerArguments;
 use super::traffic;
-use crate::import::facts::Export;
-use crate::import::{ImportedScenario, anonymous, formats};
-use crate::report::{path_word, shell_line};
-use crate::serve::partner::pull;
-use crate::wire::CodePage;
 use clap::Args;
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::{self, Read};
+use std::fs::File;
+use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
+use winstorm_import::facts::Export;
+use winstorm_import::{ImportedScenario, anonymous, formats};
+use winstorm_report::{path_word, shell_line};
+use winstorm_serve::partner::pull;
+use winstorm_wire::CodePage;
 
 /// Bytes of a file that is no capture: a million records in the longest form.
 const EXPORT_LEN_MAX: u64 = 512 << 20;

@@ -3,12 +3,10 @@
 use super::exit::{Exit, print};
 use super::run::SummaryFormat;
 use super::sweep::usage;
-use crate::measure::catalogue;
-use crate::measure::definition::{Better, Definition};
-use crate::report;
-use crate::scenario::nearest;
 use clap::Args;
 use serde::Serialize;
+use winstorm_scenario::metrics::definition::{Better, Definition};
+use winstorm_scenario::{Plugins, nearest};
 
 /// Columns that a line keeps within.
 const WIDTH: usize = 100;
@@ -39,14 +37,14 @@ struct Described {
     meaning: &'static str,
 }
 
-pub(super) fn main(arguments: &MeasuresArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, arguments: &MeasuresArguments) -> Result<Exit, Exit> {
     let chosen: Vec<&Definition> = match arguments.name.as_deref() {
-        None => catalogue::all().collect(),
-        Some(name) => chosen(name),
+        None => plugins.catalogue().metrics().collect(),
+        Some(name) => chosen(plugins, name),
     };
     if chosen.is_empty() {
         let name = arguments.name.as_deref().unwrap_or_default();
-        let known: Vec<String> = catalogue::all().map(Definition::shown).collect();
+        let known: Vec<String> = plugins.catalogue().metrics().map(Definition::shown).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         let help = "`winstorm measures` lists all";
@@ -60,36 +58,37 @@ pub(super) fn main(arguments: &MeasuresArguments) -> Result<Exit, Exit> {
 }
 
 /// Whether a run could measure what is to be drawn.
-pub(super) fn can_be_drawn(wanted: &[String]) -> Result<(), Exit> {
+pub(super) fn can_be_drawn(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
     let why = "nothing is measured under that name; `winstorm measures` lists all";
-    let unknown = wanted.iter().find(|name| !can_be_measured(name));
+    let unknown = wanted.iter().find(|name| !can_be_measured(plugins, name));
     unknown.map_or(Ok(()), |name| Err(usage("--measure", name, why)))
 }
 
-fn can_be_measured(wanted: &str) -> bool {
+fn can_be_measured(plugins: &Plugins, wanted: &str) -> bool {
     match wanted.strip_suffix('*') {
-        Some(start) => catalogue::all().any(|measure| measure.may_begin(start)),
+        Some(start) => plugins.catalogue().metrics().any(|measure| measure.may_begin(start)),
         None => {
-            let printed = report::printed_name(wanted);
-            catalogue::find(wanted).is_some() || catalogue::printed(printed).next().is_some()
+            let printed = winstorm_report::printed_name(wanted);
+            plugins.catalogue().find(wanted).is_some()
+                || plugins.catalogue().printed(printed).next().is_some()
         }
     }
 }
 
 /// The measure that records this name, all whose names begin so, or those that are printed like this.
-fn chosen(name: &str) -> Vec<&'static Definition> {
+fn chosen(plugins: &Plugins, name: &str) -> Vec<&'static Definition> {
     let beginning = name.trim_end_matches('*').trim_end_matches('.');
     let begins = |definition: &&Definition| {
         let rest = definition.shown().to_lowercase();
         let rest = rest.strip_prefix(&beginning.to_lowercase()).map(str::to_string);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
     };
-    let mut found = catalogue::find(name).map_or_else(Vec::new, |one| vec![one]);
+    let mut found = plugins.catalogue().find(name).map_or_else(Vec::new, |one| vec![one]);
     if found.is_empty() {
-        found = catalogue::all().filter(begins).collect();
+        found = plugins.catalogue().metrics().filter(begins).collect();
     }
     if found.is_empty() {
-        found = catalogue::printed(report::printed_name(name)).collect();
+        found = plugins.catalogue().printed(winstorm_report::printed_name(name)).collect();
     }
     found
 }
@@ -106,7 +105,7 @@ fn described(measure: &Definition) -> String {
         ("s", false) => "seconds".to_string(),
         (unit, _) => unit.to_string(),
     };
-    let meaning = report::hanging(measure.what, INDENT, WIDTH);
+    let meaning = winstorm_base::text::hanging(measure.what, INDENT, WIDTH);
     format!("{}  {unit}{better}\n{:INDENT$}{meaning}\n", measure.shown(), "")
 }
 

@@ -49,11 +49,12 @@ mod traffic;
 mod when;
 mod why;
 
-use crate::base::visible;
 use clap::{Parser, Subcommand};
 use exit::{CODES, Exit};
 use std::borrow::Cow;
 use std::process::ExitCode;
+use winstorm_base::visible;
+use winstorm_scenario::Plugins;
 
 /// A deterministic discrete-event simulator for Windows-style naming and failover.
 #[derive(Parser, Debug)]
@@ -119,7 +120,7 @@ enum Command {
 }
 
 /// Runs the program and gives its exit code.
-pub fn main() -> ExitCode {
+pub fn main(plugins: &Plugins) -> ExitCode {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
@@ -134,17 +135,17 @@ pub fn main() -> ExitCode {
         }
     };
     let exit = match arguments.command {
-        Command::Run(arguments) => run::main(&arguments),
-        Command::Sweep(arguments) => sweep::main(&arguments),
-        Command::Chart(arguments) => chart::main(&arguments),
-        Command::Why(arguments) => why::main(&arguments),
-        Command::Diff(arguments) => diff::main(&arguments),
-        Command::When(arguments) => when::main(&arguments),
-        Command::Show(arguments) => show::main(&arguments),
-        Command::Shrink(arguments) => shrink::main(&arguments),
-        Command::Check(arguments) => check::main(&arguments),
-        Command::Explain(arguments) => explain::main(&arguments),
-        Command::Measures(arguments) => measures::main(&arguments),
+        Command::Run(arguments) => run::main(plugins, &arguments),
+        Command::Sweep(arguments) => sweep::main(plugins, &arguments),
+        Command::Chart(arguments) => chart::main(plugins, &arguments),
+        Command::Why(arguments) => why::main(plugins, &arguments),
+        Command::Diff(arguments) => diff::main(plugins, &arguments),
+        Command::When(arguments) => when::main(plugins, &arguments),
+        Command::Show(arguments) => show::main(plugins, &arguments),
+        Command::Shrink(arguments) => shrink::main(plugins, &arguments),
+        Command::Check(arguments) => check::main(plugins, &arguments),
+        Command::Explain(arguments) => explain::main(plugins, &arguments),
+        Command::Measures(arguments) => measures::main(plugins, &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(&arguments),
         Command::Query(arguments) => query::main(&arguments),
@@ -155,7 +156,7 @@ pub fn main() -> ExitCode {
         Command::Browse(arguments) => browse::main(&arguments),
         Command::Serve(arguments) => serve::main(&arguments),
         Command::Replay(arguments) => replay::main(&arguments),
-        Command::Schema => schema::main(),
+        Command::Schema => schema::main(plugins),
     };
     exit.unwrap_or_else(|early| early).into()
 }

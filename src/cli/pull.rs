@@ -3,19 +3,22 @@
 use super::asking::{ReplyFormat, local_end, parse_from, unanswered};
 use super::exit::{Exit, print, print_json};
 use super::files::new_database;
-use crate::base::SimDuration;
-use crate::scenario::parse_interval;
-use crate::serve::ask::node_letter;
-use crate::serve::partner::{Pulling, RECORDS_MAX, pull};
-use crate::serve::{DatabaseCopy, copy_database};
-use crate::wins::{WinsProfile, WinsVersion};
-use crate::wire::CodePage;
-use crate::wire::replication::{self, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState};
 use clap::Args;
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::{WinsProfile, WinsVersion};
+use winstorm_netbios::wire::replication;
+use winstorm_netbios::wire::replication::{
+    OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
+};
+use winstorm_scenario::parse_interval;
+use winstorm_serve::ask::node_letter;
+use winstorm_serve::partner::{Pulling, RECORDS_MAX, pull};
+use winstorm_serve::{DatabaseCopy, copy_database};
+use winstorm_wire::CodePage;
 
 #[derive(Args, Debug)]
 #[command(

@@ -2,11 +2,11 @@
 
 use super::asking::{AskArguments, NAME_HELP, in_words, object, said_node, typed_name, waits};
 use super::exit::Exit;
-use crate::serve::ask::Request;
-use crate::wire::name_service::Rcode;
 use clap::Args;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
+use winstorm_serve::ask::Request;
+use winstorm_wire::name_service::Rcode;
 
 #[derive(Args, Debug)]
 #[command(

@@ -2,13 +2,13 @@
 
 use super::asking::{AskArguments, NAME_HELP, in_words, is_unlisted, object, typed_name, waits};
 use super::exit::Exit;
-use crate::serve::ask::{RegisterKind, Reply, Request};
-use crate::wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
-use crate::wire::{NetbiosName, Suffix};
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
+use winstorm_serve::ask::{RegisterKind, Reply, Request};
+use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Seconds a claim offers: three days, as Microsoft's clients do. The server answers with its own.
 const TTL_S: u32 = 300_000;

@@ -4,11 +4,11 @@ use super::asking::{
     AskArguments, NAME_HELP, addresses, in_words, is_unlisted, object, typed_name, waits,
 };
 use super::exit::Exit;
-use crate::serve::ask::{Reply, Request, rcode_words};
-use crate::wire::name_service::{NbFlags, NodeType, Rcode};
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
+use winstorm_serve::ask::{Reply, Request, rcode_words};
+use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 
 #[derive(Args, Debug)]
 #[command(

@@ -2,12 +2,13 @@
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database};
-use crate::measure::sweep::VERSION;
-use crate::serve::{Recording, ReplayVerdict, Replayed, replay};
 use clap::Args;
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 use std::path::{Path, PathBuf};
+use winstorm_scenario::metrics::sweep::VERSION;
+use winstorm_serve::{Recording, ReplayVerdict, Replayed, replay};
 
 #[derive(Args, Debug)]
 pub(super) struct ReplayArguments {

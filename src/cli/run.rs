@@ -6,17 +6,17 @@ use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, un
 use super::files::apart_from;
 use super::signals::Signals;
 use super::trace::TraceFiles;
-use crate::base::SimTime;
-use crate::explore::{
-    ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run, threads,
-};
-use crate::measure::RunResult;
-use crate::report::{self, Extras, Folder};
-use crate::scenario::{HostRef, Plan, parse_moment};
-use crate::sim::World;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_explore::{
+    ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run, threads,
+};
+use winstorm_report::{Extras, Folder};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{HostRef, Plan, Plugins, parse_moment};
+use winstorm_sim::World;
 
 #[derive(Args, Debug)]
 pub(super) struct RunArguments {
@@ -61,8 +61,8 @@ pub(super) enum SummaryFormat {
     Json,
 }
 
-pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
-    let plan = arguments.chosen.load()?;
+pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
+    let plan = arguments.chosen.load(plugins)?;
     let until =
         arguments.until.as_deref().map(|text| moment("--until", text, &plan)).transpose()?;
     let messages = arguments.messages.as_deref().map(|text| stretch(text, &plan)).transpose()?;
@@ -121,7 +121,7 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().collect::<Result<_, _>>()?;
         folder.replace(
-            &[report::render_all(&result, Some(&plan), wall_s), exported].concat(),
+            &[winstorm_report::render_all(&result, Some(&plan), wall_s), exported].concat(),
             pending,
         )
     });
@@ -129,8 +129,8 @@ pub(super) fn main(arguments: &RunArguments) -> Result<Exit, Exit> {
     let files = written.as_ref().cloned().unwrap_or_default();
     let extras = Extras { wall_s, files, ..Extras::default() };
     match arguments.format {
-        SummaryFormat::Json => print_json(&report::json(&result, wall_s))?,
-        SummaryFormat::Text => print_styled(&report::text(&result, &extras, style()))?,
+        SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
+        SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
     }
     written.map_err(|e| fault(&e))?;
     if let Some(exit) = signals.received() {

@@ -1,8 +1,8 @@
 //! `winstorm schema`: the JSON schema of the scenario language.
 
 use super::exit::{Exit, print};
-use crate::scenario::schema;
+use winstorm_scenario::{Plugins, schema};
 
-pub(super) fn main() -> Result<Exit, Exit> {
-    print(&schema()).map(|()| Exit::Success)
+pub(super) fn main(plugins: &Plugins) -> Result<Exit, Exit> {
+    print(&schema(plugins)).map(|()| Exit::Success)
 }

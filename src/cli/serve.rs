@@ -2,15 +2,15 @@
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database, replaced_backup, replaced_recording};
-use crate::serve::{
-    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_part, journal_path, serve,
-    serve_browser, start_log,
-};
-use crate::wins::{Salvaged, salvage};
 use clap::{Args, Subcommand};
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use winstorm_netbios::wins::{Salvaged, salvage};
+use winstorm_serve::{
+    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_part, journal_path, serve,
+    serve_browser, start_log,
+};
 
 #[derive(Args, Debug)]
 pub(super) struct ServeArguments {

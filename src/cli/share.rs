@@ -4,16 +4,16 @@ use super::exit::{Exit, fault, not_deterministic, progress_bar, unwritten};
 use super::run::SummaryFormat;
 use super::signals::Signals;
 use super::sweep::{RUNS_MAX, broken, tell_of_twins, write_and_show};
-use crate::explore::{SweepOptions, on_threads, sweep_block};
-use crate::measure::figures::so_many;
-use crate::measure::sweep::Sweep;
-use crate::report::{
-    BlockClaim, Extras, RowWriter, Share, ShareError, path_word, remove, share_command, shell_line,
-};
-use crate::scenario::SweepPlan;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use winstorm_base::figures::so_many;
+use winstorm_explore::{SweepOptions, on_threads, sweep_block};
+use winstorm_report::{
+    BlockClaim, Extras, RowWriter, Share, ShareError, path_word, remove, share_command, shell_line,
+};
+use winstorm_scenario::SweepPlan;
+use winstorm_scenario::metrics::sweep::Sweep;
 
 /// So often blocks are made and found damaged before the disk is given up.
 const ROUNDS_MAX: usize = 3;

@@ -3,12 +3,12 @@
 use super::chosen::{ChosenRun, moment};
 use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style};
 use super::run::SummaryFormat;
-use crate::base::SimTime;
-use crate::explore::{RunOptions, TraceLine, Tracer, run, state};
-use crate::report::{state_json, state_text};
-use crate::scenario::{HostRef, Plan, nearest};
-use crate::sim::World;
 use clap::Args;
+use winstorm_base::SimTime;
+use winstorm_explore::{RunOptions, TraceLine, Tracer, run, state};
+use winstorm_report::{state_json, state_text};
+use winstorm_scenario::{HostRef, Plan, Plugins, nearest};
+use winstorm_sim::World;
 
 #[derive(Args, Debug)]
 pub(super) struct ShowArguments {
@@ -44,8 +44,8 @@ impl Tracer for FaultEnds {
     fn line(&mut self, _: &TraceLine<'_>) {}
 }
 
-pub(super) fn main(arguments: &ShowArguments) -> Result<Exit, Exit> {
-    let plan = arguments.chosen.load()?;
+pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit, Exit> {
+    let plan = arguments.chosen.load(plugins)?;
     let at = arguments
         .at
         .as_deref()

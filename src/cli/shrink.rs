@@ -3,13 +3,13 @@
 use super::exit::{Exit, fault, print, progress_bar};
 use super::failed::{CODES, ChosenFailure};
 use super::files::{Named, distinct};
-use crate::base::SimDuration;
-use crate::explore::{ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink, threads};
-use crate::report::{path_word, shell_line};
-use crate::scenario::parse_interval;
 use clap::{Args, value_parser};
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
+use winstorm_base::SimDuration;
+use winstorm_explore::{ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink, threads};
+use winstorm_report::{path_word, shell_line};
+use winstorm_scenario::{Plugins, parse_interval};
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -30,10 +30,10 @@ pub(super) struct ShrinkArguments {
     jobs: Option<u16>,
 }
 
-pub(super) fn main(arguments: &ShrinkArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exit, Exit> {
     #[expect(clippy::disallowed_types, reason = "the budget is one of the wall clock")]
     let began = std::time::Instant::now();
-    let failed = arguments.chosen.find()?;
+    let failed = arguments.chosen.find(plugins)?;
     prepare_files(arguments, &failed.plan.files)?;
     let spent = || match failed.signals.received() {
         Some(_) => 100,

@@ -2,13 +2,13 @@
 
 use super::asking::{AskArguments, in_words, object, typed_name};
 use super::exit::Exit;
-use crate::serve::ask::{Reply, Request, Status, node_letter};
-use crate::wire::name_service::{NameFlags, NodeStatusName};
-use crate::wire::{NetbiosName, Suffix};
 use clap::Args;
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::net::Ipv4Addr;
+use winstorm_serve::ask::{Reply, Request, Status, node_letter};
+use winstorm_wire::name_service::{NameFlags, NodeStatusName};
+use winstorm_wire::{NetbiosName, Suffix};
 
 #[derive(Args, Debug)]
 #[command(

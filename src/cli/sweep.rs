@@ -10,12 +10,6 @@ use super::measures::{DRAWN, can_be_drawn};
 use super::run::SummaryFormat;
 use super::share::Sharer;
 use super::signals::Signals;
-use crate::explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
-use crate::measure::FaultSpan;
-use crate::measure::figures::so_many;
-use crate::measure::sweep::Sweep;
-use crate::report::{self, Extras, Folder, OutputError, RowWriter, take_rows};
-use crate::scenario::{load_sweep, parse_interval};
 use clap::Args;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -23,6 +17,12 @@ use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
+use winstorm_base::figures::so_many;
+use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
+use winstorm_report::{Extras, Folder, OutputError, RowWriter, take_rows};
+use winstorm_scenario::metrics::FaultSpan;
+use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::{Plugins, load_sweep, parse_interval};
 
 /// More runs than this are refused: their rows would not fit in memory, and nobody would wait.
 pub(super) const RUNS_MAX: u64 = 10_000_000;
@@ -76,7 +76,7 @@ pub(super) struct SweepArguments {
     format: SummaryFormat,
 }
 
-pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
     let given = arguments.seeds.as_deref();
     let seeds =
         given.map(|text| seeds(text).map_err(|why| usage("--seeds", text, &why))).transpose()?;
@@ -87,7 +87,7 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
     let shard = arguments.shard.as_deref();
     let shard = shard.map(|text| part(text).map_err(|why| usage("--shard", text, &why)));
     let shard = shard.transpose()?;
-    can_be_drawn(&arguments.measure)?;
+    can_be_drawn(plugins, &arguments.measure)?;
     if let Some(set) = sets_seed(&arguments.set) {
         return Err(usage("--set", set, "the seeds of a sweep are those of --seeds"));
     }
@@ -95,7 +95,8 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
     if jobs == 0 {
         return Err(usage("--jobs", "0", "somebody has to run them"));
     }
-    let plan = load_sweep(&arguments.file, &arguments.set, &arguments.vary).map_err(refused)?;
+    let plan =
+        load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary).map_err(refused)?;
     tell(&plan.plan.notes);
     let seeds = seeds.unwrap_or(1..=RUNS_MAX / plan.combinations.len() as u64);
     let count = (seeds.end() - seeds.start()).saturating_add(1);
@@ -167,7 +168,7 @@ pub(super) fn main(arguments: &SweepArguments) -> Result<Exit, Exit> {
         eprintln!("the budget is spent after seed {}", swept.seeds.end());
     }
     tell_of_twins(&swept);
-    let again = || report::sweep_command(&swept, shard, &arguments.measure, &out);
+    let again = || winstorm_report::sweep_command(&swept, shard, &arguments.measure, &out);
     let extras = Extras {
         wall_s: Some(started.elapsed().as_secs_f64()),
         completing: (swept.missing() > 0).then(again).into_iter().collect(),
@@ -239,7 +240,7 @@ impl Rows {
     /// Removes the rows of a sweep whose tables are written.
     fn remove(self, folder: &Folder) -> Result<(), Exit> {
         for path in folder.unfinished().iter().chain([&self.path]) {
-            report::remove(path).map_err(|e| fault(&e))?;
+            winstorm_report::remove(path).map_err(|e| fault(&e))?;
         }
         Ok(())
     }
@@ -253,17 +254,17 @@ pub(super) fn write_and_show(
     format: SummaryFormat,
     extras: Extras,
 ) -> Result<(), Exit> {
-    for wanted in measures.iter().filter(|wanted| !report::is_measured(sweep, wanted)) {
+    for wanted in measures.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
         eprintln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
     }
-    let files = report::sweep_files(sweep, measures, &extras.completing);
+    let files = winstorm_report::sweep_files(sweep, measures, &extras.completing);
     // What came out is said even if it cannot be kept.
     let written = folder.replace(&files, Vec::new());
     let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
     match format {
-        SummaryFormat::Json => print_json(&report::sweep_json(sweep, extras.wall_s))?,
+        SummaryFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
         SummaryFormat::Text => {
-            print_styled(&report::sweep_text(sweep, &Extras { files, ..extras }, style()))?
+            print_styled(&winstorm_report::sweep_text(sweep, &Extras { files, ..extras }, style()))?
         }
     }
     unkept.map_or(Ok(()), |error| Err(fault(&error)))

@@ -1,16 +1,17 @@
 //! `--trace`: every dispatched event as a line of JSON, with its cause and its content; and the same for
 //! Perfetto. `docs/trace.md` has the formats.
 
-use crate::base::{ActorId, SimTime};
-use crate::explore::{TraceLine, Tracer, packet_in_words};
-use crate::measure::FaultSpan;
-use crate::net::Postmark;
-use crate::report::{Folder, OutputError, PendingFile, PerfettoWriter};
-use crate::scenario::Plan;
-use crate::sim::kind::kind_of;
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_explore::{TraceLine, Tracer, packet_in_words};
+use winstorm_report::{Folder, OutputError, PendingFile, PerfettoWriter};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::FaultSpan;
+use winstorm_sim::kind::kind_of;
+use winstorm_sim::net::Postmark;
 
 /// The names of the files in the output folder.
 const EVENTS: &str = "events.jsonl";

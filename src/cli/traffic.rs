@@ -1,11 +1,14 @@
 //! Reading captures and recordings, for `audit` and `import`.
 
 use super::exit::{Exit, fault, progress_bar};
-use crate::serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
-use crate::traffic::{CaptureEnd, SeenTraffic, TrafficDigest, UnreadCapture, capture_begins};
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, ErrorKind};
+use std::io;
+use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
+use winstorm_import::traffic::{
+    CaptureEnd, SeenTraffic, TrafficDigest, UnreadCapture, capture_begins,
+};
+use winstorm_serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
 
 /// Whether a file with these first 16 bytes is one for [`read`].
 pub(super) fn begins(start: &[u8]) -> bool {

@@ -4,10 +4,11 @@ use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, un
 use super::failed::{CODES, ChosenFailure};
 use super::files::apart_from;
 use super::run::SummaryFormat;
-use crate::explore::threads;
-use crate::report::{Folder, when_files, when_json, when_text};
 use clap::{Args, value_parser};
 use std::path::PathBuf;
+use winstorm_explore::threads;
+use winstorm_report::{Folder, when_files, when_json, when_text};
+use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -28,8 +29,8 @@ pub(super) struct WhenArguments {
     format: SummaryFormat,
 }
 
-pub(super) fn main(arguments: &WhenArguments) -> Result<Exit, Exit> {
-    let failed = arguments.chosen.find()?;
+pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find(plugins)?;
     let out = arguments.out.as_deref();
     out.map_or(Ok(()), |out| apart_from("--out", out, &failed.plan.files))?;
     let folder = out.map(Folder::open_finished).transpose().map_err(|e| unwritten(&e))?;

@@ -3,8 +3,9 @@
 use super::exit::{Exit, print_json, print_styled, style};
 use super::failed::{CODES, ChosenFailure};
 use super::run::SummaryFormat;
-use crate::report::{why_json, why_text};
 use clap::Args;
+use winstorm_report::{why_json, why_text};
+use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -19,8 +20,8 @@ pub(super) struct WhyArguments {
     format: SummaryFormat,
 }
 
-pub(super) fn main(arguments: &WhyArguments) -> Result<Exit, Exit> {
-    let failed = arguments.chosen.find()?;
+pub(super) fn main(plugins: &Plugins, arguments: &WhyArguments) -> Result<Exit, Exit> {
+    let failed = arguments.chosen.find(plugins)?;
     let why = failed.ask(|case| case.why())?;
     match arguments.format {
         SummaryFormat::Text => {

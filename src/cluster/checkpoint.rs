@@ -22,14 +22,14 @@
 //! the next save then writes what it holds over the good file. A file that is missing restores nothing.
 
 use super::step::{Asker, Notice, Turn};
-use crate::base::{SimDuration, SimTime, hash_bytes};
-use crate::cluster::{
+use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
+use crate::{
     ClusterError, ClusterEvent, DbChange, Part, Planted, RegistryAction, RegistryReply, ResourceId,
     SaveCause, Sighting, Ticket, Update,
 };
-use crate::registry::{KeyPath, RegistryError};
-use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime, hash_bytes};
+use winstorm_registry::{KeyPath, RegistryError};
 
 /// A save that failed while the resource is online is tried again after this time, until the disk takes it.
 /// Not published.

@@ -1,15 +1,15 @@
 //! One node's checkpoints over a real registry, with a quorum whose files are slow, full or gone.
 
 use super::*;
-use crate::base::{Stream, Streams};
-use crate::cluster::tests::devices::{ME, NodeKeys, path};
-use crate::cluster::tests::lab::{Around, Lab, cluster};
-use crate::cluster::{
+use crate::unit_tests::devices::{ME, NodeKeys, path};
+use crate::unit_tests::lab::{Around, Lab, cluster};
+use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
+use crate::{
     ClusterError, ClusterOutput, ClusterProfile, NodeId, RegistryReply, ResourceId, Ticket, Update,
 };
-use crate::registry::{Registry, Restore, Rights, Security, Value};
-use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, errors};
 use std::collections::VecDeque;
+use winstorm_base::{Stream, Streams};
+use winstorm_registry::{Registry, Restore, Rights, Security, Value};
 
 /// Something that is done with the checkpoints.
 type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a>;

@@ -1,9 +1,9 @@
 //! A cluster as set up: what the setup program and the administrator wrote into the cluster database before
 //! the scenario begins. The running cluster reads the database, not this: see [`super::database`].
 
-use crate::base::SimDuration;
-use crate::cluster::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use crate::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
 
 /// A cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]

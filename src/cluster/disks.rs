@@ -9,12 +9,12 @@
 //! a single disk. A disk is on the list from its first reservation to its release or its loss.
 
 use super::step::{Notice, Turn};
-use crate::base::SimTime;
-use crate::cluster::{
+use crate::{
     ClusterConfig, ClusterEvent, DiskId, HaltReason, Part, ResourceKind, ScsiCommand, ScsiResult,
     Sighting, Ticket,
 };
 use std::collections::BTreeMap;
+use winstorm_base::SimTime;
 
 /// How often the reservation of a dead owner is broken before a disk counts as not to be had. A live owner
 /// takes it back within a renewal each time, so more would only disturb the bus (Q234544).

@@ -1,7 +1,7 @@
 //! Entries of the event log, under their documented numbers.
 
-use crate::cluster::{ClusterError, DiskId, NetworkId, NodeId, ResourceId};
-use crate::registry::KeyPath;
+use crate::{ClusterError, DiskId, NetworkId, NodeId, ResourceId};
+use winstorm_registry::KeyPath;
 
 /// One line an event: its number, its name, what it is about, and what it says.
 macro_rules! events {

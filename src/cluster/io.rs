@@ -5,12 +5,12 @@
 //! and the answer comes back, at once or later, as an input with the same ticket. An answer to a ticket that
 //! is no longer known (the service was restarted meanwhile) is ignored.
 
-use crate::base::{ByteRange, SimDuration};
-use crate::cluster::{
+use crate::{
     ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
 };
-use crate::registry::{KeyPath, RegistryError};
 use std::net::Ipv4Addr;
+use winstorm_base::{ByteRange, SimDuration};
+use winstorm_registry::{KeyPath, RegistryError};
 
 /// Which part of the service asked, and its own number of the request.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -4,9 +4,9 @@
 //! A profile starts as the row of a version and service pack; every field can then be set alone. Where the
 //! sources disagree, or the value is not published, the field says which value was taken.
 
-use crate::base::{SimDuration, profile};
-use crate::registry::STORAGE_LOST_MAX;
-use crate::wire::cluster::errors;
+use crate::wire::errors;
+use winstorm_base::{SimDuration, profile};
+use winstorm_registry::STORAGE_LOST_MAX;
 
 /// A release of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

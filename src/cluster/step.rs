@@ -4,15 +4,15 @@
 //! The parts do not know each other. A part leaves a [`Notice`]; the node's machine passes each on, in
 //! order, until there is none.
 
-use crate::base::{Now, Outbox};
-use crate::cluster::{
+use crate::wire::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
+use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, DbChange, DiskId, FileOperation,
     FilePlace, GroupId, HaltReason, NodeId, NodeSet, Part, RegistryAction, ResourceId,
     ResourceState, ScsiCommand, Sighting, Ticket, Update,
 };
-use crate::registry::KeyPath;
-use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use std::collections::VecDeque;
+use winstorm_base::{Now, Outbox};
+use winstorm_registry::KeyPath;
 
 /// What a part is handed while it acts.
 pub(super) struct Turn<'a> {

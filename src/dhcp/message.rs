@@ -5,11 +5,11 @@
 //! go on in the fields `file` and `sname` (option 52) and in several pieces (RFC 3396).
 
 use super::options::{DamagedOption, Options};
-use crate::base::SimDuration;
 use dhcproto::v4::{Encoder, Flags, MessageType, Opcode, OptionCode, borrowed};
 use std::fmt;
 use std::net::Ipv4Addr;
 use thiserror::Error;
+use winstorm_base::SimDuration;
 
 /// UDP port of servers and relays.
 pub const SERVER_PORT: u16 = 67;

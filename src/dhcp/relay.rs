@@ -6,8 +6,8 @@
 
 use super::Destination;
 use super::message::{DhcpMessage, HOPS, RELAY, SERVER_PORT};
-use crate::base::{ByteRange, Machine, Now, Outbox, SimTime};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{ByteRange, Machine, Now, Outbox, SimTime};
 
 /// What an administrator sets.
 #[derive(Clone, PartialEq, Eq, Debug)]

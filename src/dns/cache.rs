@@ -2,8 +2,8 @@
 
 use super::message::DnsAnswer;
 use super::name::DnsName;
-use crate::base::{SimDuration, SimTime};
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
 
 /// Beyond so many nothing is kept until some have expired.
 const ANSWERS_MAX: usize = 10_000;

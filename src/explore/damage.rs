@@ -4,12 +4,12 @@
 //! whatever other faults did meanwhile: a second fault never takes away what the first one has done. Only
 //! the same fault does, when it comes again.
 
-use crate::base::{SimDuration, SimTime};
-use crate::measure::definition::slug;
-use crate::measure::distribution::Distribution;
-use crate::measure::lookups::{LookupResult, Outage};
-use crate::measure::{Measure, faults};
-use crate::scenario::{Occurrence, Plan};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::lookups::{LookupResult, Outage};
+use winstorm_scenario::metrics::{Measure, faults};
+use winstorm_scenario::{Occurrence, Plan};
 
 /// A failed look-up or a wrong answer counts against a fault that ended less than this ago.
 const AFTERMATH: SimDuration = SimDuration::from_hours(1);

@@ -6,15 +6,15 @@
 
 use super::swarm::Budgets;
 use super::timeline::Timeline;
-use crate::base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
-use crate::measure::IncidentKind;
-use crate::scenario::{
+use std::sync::Arc;
+use winstorm_base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
+use winstorm_scenario::metrics::IncidentKind;
+use winstorm_scenario::{
     Boot, DrawnFault, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef,
     WorkloadRef,
 };
-use crate::sim::kernel::Kernel;
-use crate::sim::{World, kind};
-use std::sync::Arc;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{World, kind};
 
 /// Has what the plan says beyond the hosts' own doing come at its time.
 pub(super) struct Director {

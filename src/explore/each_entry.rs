@@ -7,12 +7,12 @@
 
 use super::pool::in_order;
 use super::run::{RunOptions, run};
-use crate::base::{SimDuration, SimTime};
-use crate::measure::{ExpectationResult, Verdict};
-use crate::scenario::{
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{ExpectationResult, Verdict};
+use winstorm_scenario::{
     Edits, EntryRef, ExpectKind, ExpectPlan, FaultRef, FaultSchedule, Moment, Plan, StepRef,
 };
-use std::sync::Arc;
 
 /// What becomes of a scenario's expectations without each of its entries.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,10 +1,10 @@
 //! What a run leaves behind for other tools, such as registries as `.reg` files.
 
 use super::watch::witnesses;
-use crate::registry::KeyPath;
-use crate::scenario::{HostRef, Plan};
-use crate::sim::{HostId, World};
 use std::sync::Arc;
+use winstorm_registry::KeyPath;
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::{HostId, World};
 
 /// Files as names relative to the output folder, and bytes: `registry/HOST.reg` for every host whose registry
 /// the scenario fills or a protocol shows, and for those `asked` for; and what protocols add. A host that is

@@ -4,8 +4,8 @@
 //! were. What is decided here is also what the charts shade and the expectations refer to.
 
 use super::swarm::thin_out;
-use crate::base::{Fork, SimDuration, SimTime, Stream, Streams};
-use crate::scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
+use winstorm_base::{Fork, SimDuration, SimTime, Stream, Streams};
+use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
 /// Occurrences of one fault at most; a schedule with more is cut off there. A fault every second of a
 /// whole day stays below.

@@ -2,12 +2,12 @@
 //!
 //! Times, addresses and the numbers of hosts are no part of it: they differ from seed to seed.
 
-use crate::base::SimTime;
-use crate::measure::definition::slug;
-use crate::measure::{ExpectationResult, RunResult};
-use crate::scenario::Plan;
 use std::collections::BTreeSet;
 use std::fmt;
+use winstorm_base::SimTime;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Hosts of a breach that count: who did it, and to whom. Those named later are examples among many.
 const HOSTS_MAX: usize = 2;

@@ -1,13 +1,15 @@
 //! Follows look-ups across a change, for [`Impact`].
 
-use crate::base::{SimDuration, SimTime};
-use crate::measure::impact::{HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed};
-use crate::measure::lookups::{JUDGED, LookupResult};
-use crate::scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan, TakesUpTo};
-use crate::wire::NetbiosName;
-use crate::wire::name_calls::LookupWay;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::impact::{
+    HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed,
+};
+use winstorm_scenario::metrics::lookups::{JUDGED, LookupResult};
+use winstorm_scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan, TakesUpTo};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupWay;
 
 /// Of more hosts than this only the entry is named.
 const NAMED_MAX: usize = 3;

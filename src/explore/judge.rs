@@ -7,16 +7,16 @@ use super::tallies::{
     CountedLookups, count, judge_measure, judge_stretches, judge_tallies, less_silence,
     measure_is_final, stretch_broken_at, windows_of,
 };
-use crate::base::{SimDuration, SimTime};
-use crate::measure::figures::so_many;
-use crate::measure::{Breach, ExpectationResult, Measure, Verdict};
-use crate::scenario::{
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use winstorm_base::figures::so_many;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{Breach, ExpectationResult, Measure, Verdict};
+use winstorm_scenario::{
     Ended, ExpectKind, ExpectPlan, Gone, HostRef, How, Moment, Occurrence, Plan, StepRef, Tally,
     View, hosts_by_name,
 };
-use crate::sim::{Happening, What, World};
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use winstorm_sim::{Happening, What, World};
 
 /// How a condition is followed.
 enum Follow {

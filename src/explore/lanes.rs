@@ -1,11 +1,10 @@
 //! Lanes of hosts over time: whether each is on, and what its protocols say that it is.
 
-use crate::base::{ActorId, SimTime};
-use crate::measure::{LaneMarker, LaneTone, TimeLane};
-use crate::protocols::protocols;
-use crate::scenario::{Glance, HostRef, Occurrence, Plan};
-use crate::sim::{Happening, Life, What, World};
 use std::collections::BTreeMap;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
+use winstorm_scenario::{Glance, HostRef, Occurrence, Plan};
+use winstorm_sim::{Happening, Life, What, World};
 
 /// With no more hosts than this each has a lane.
 const ALL_UP_TO: usize = 32;
@@ -56,7 +55,7 @@ impl LaneRecorder {
         let has_changed =
             matches!(happening.what, What::Up | What::Down(_) | What::Paused(_) | What::Moved);
         let mut marker = Marking { at, own, things: &mut self.things, has_changed };
-        for protocol in protocols() {
+        for protocol in plan.plugins().iter() {
             (protocol.watching.lane)(&happening.what, &Glance { plan, world, me, at }, &mut marker);
         }
         if marker.has_changed {

@@ -4,16 +4,15 @@ use super::damage::{Damages, labels};
 use super::impact::ImpactWatch;
 use super::timeline::Timeline;
 use super::watchers::Watchers;
-use crate::base::{SimDuration, SimTime};
-use crate::measure::lookups::{LookupResult, Lookups};
-use crate::measure::losses::Losses;
-use crate::measure::{Heading, Readings, Watcher, catalogue, faults, impact, network};
-use crate::net::MediumCounters;
-use crate::protocols::protocols;
-use crate::scenario::{Ended, HostRef, Occurrence, Plan};
-use crate::sim::{Happening, LogEntry, What};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
+use winstorm_scenario::metrics::losses::Losses;
+use winstorm_scenario::metrics::{Heading, Readings, Watcher, catalogue, faults, impact, network};
+use winstorm_scenario::{Ended, HostRef, Occurrence, Plan};
+use winstorm_sim::net::MediumCounters;
+use winstorm_sim::{Happening, LogEntry, What};
 
 /// A right answer later than this is one a user waited for.
 const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
@@ -35,7 +34,8 @@ pub(super) struct Measuring {
 impl Measuring {
     /// `is_alone`: whether watchers may have a thread of their own.
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> Measuring {
-        let watchers = protocols().filter_map(|one| (one.watching.watcher)(&plan)).collect();
+        let watchers =
+            plan.plugins().iter().filter_map(|one| (one.watching.watcher)(&plan)).collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         Measuring {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),

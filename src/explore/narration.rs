@@ -1,19 +1,18 @@
 //! What can happen to any host, in words; and the way to the words that protocols have for their own.
 
-use crate::base::hash_bytes;
-use crate::measure::IncidentKind::{Change, Decision, Life, Routine};
-use crate::measure::PacketWords;
-use crate::measure::figures::some_of;
-use crate::measure::lookups::LookupResult;
-use crate::net::{PacketHeader, TcpSegment, Transport};
-use crate::protocols::protocols;
-use crate::scenario::{Ended, HostRef, Narrator, Plan, Saying};
-use crate::sim::{Happening, What, World};
 use std::sync::Arc;
+use winstorm_base::figures::some_of;
+use winstorm_base::hash_bytes;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Life, Routine};
+use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{Ended, HostRef, Narrator, Plan, Saying};
+use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
+use winstorm_sim::{Happening, What, World};
 
 /// Those who tell of a plan's run.
 pub(super) fn narrators(plan: &Arc<Plan>) -> Vec<Box<dyn Narrator>> {
-    let own = protocols().filter_map(|protocol| (protocol.watching.narrator)(plan));
+    let own = plan.plugins().iter().filter_map(|protocol| (protocol.watching.narrator)(plan));
     own.chain([Box::new(HostNarrator(plan.clone())) as _]).collect()
 }
 
@@ -21,8 +20,10 @@ pub(super) fn narrators(plan: &Arc<Plan>) -> Vec<Box<dyn Narrator>> {
 pub fn packet_in_words(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketWords {
     let port = header.source.port().min(header.destination.port());
     let of_protocol = || {
-        let known =
-            protocols().find_map(|protocol| (protocol.watching.packet)(plan, header, payload));
+        let known = plan
+            .plugins()
+            .iter()
+            .find_map(|protocol| (protocol.watching.packet)(plan, header, payload));
         known.unwrap_or_else(|| {
             PacketWords::new("unknown", format!("{} bytes of port {port}", payload.len()))
         })

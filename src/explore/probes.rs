@@ -1,11 +1,11 @@
 //! Probes: lines of a chart that a scenario asks for, with a point every so often.
 
-use crate::base::{SimDuration, SimTime};
-use crate::measure::Series;
-use crate::measure::lookups::{JUDGED, LookupResult};
-use crate::scenario::{Ended, HostRef, Plan, ProbePlan, Source};
-use crate::sim::World;
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::Series;
+use winstorm_scenario::metrics::lookups::{JUDGED, LookupResult};
+use winstorm_scenario::{Ended, HostRef, Plan, ProbePlan, Source};
+use winstorm_sim::World;
 
 /// A probe's lines, and what it counts between two points.
 #[derive(Clone, Debug)]

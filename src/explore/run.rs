@@ -1,6 +1,5 @@
 //! One run: a plan and a seed in, a result out.
 
-use super::build::{BuildError, Built, build};
 use super::director::Director;
 use super::faults::occurrences;
 use super::lanes::LaneRecorder;
@@ -8,14 +7,15 @@ use super::narration::narrators;
 use super::tracer::{TraceLine, Tracer};
 use super::watch::Watch;
 use super::watchers::Watchers;
-use crate::base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
-use crate::measure::{Readings, RunResult};
-use crate::net::{Capture, Postmark};
-use crate::scenario::{DrawnStory, EntryRef, HostRef, Occurrence, Plan};
-use crate::sim::kernel::{self, Kernel};
-use crate::sim::trace::{self, Dispatched, Observer, RunTrace};
-use crate::sim::{World, kind};
+use super::world_builder::{BuildError, Built, build};
 use std::sync::Arc;
+use winstorm_base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
+use winstorm_scenario::metrics::{Readings, RunResult};
+use winstorm_scenario::{DrawnStory, EntryRef, HostRef, Occurrence, Plan};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{Capture, Postmark};
+use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
+use winstorm_sim::{World, kernel, kind, trace};
 
 /// What a run is asked to do beyond running.
 #[derive(Default)]
@@ -234,6 +234,7 @@ fn run_observed<O: Observer>(
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
     let result = RunResult {
+        catalogue: plan.plugins().catalogue().clone(),
         scenario: name.to_string(),
         title: plan.title.clone(),
         seed,

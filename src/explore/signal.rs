@@ -3,8 +3,8 @@
 //! A condition is either a *level* (true or false at every moment: "the databases agree") or a series of
 //! *pulses* (each look-up is right or not). Both are collected while the run goes and judged at its end.
 
-use crate::base::{SimDuration, SimTime};
-use crate::measure::Verdict;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::Verdict;
 
 /// When a condition must hold.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -1,11 +1,10 @@
 //! The state of hosts at a moment: what any host has, and what each protocol adds.
 
-use crate::base::SimTime;
-use crate::measure::{StateHead, StateTable, StateTables};
-use crate::protocols::protocols;
-use crate::scenario::{Glance, HostRef, Plan, away};
-use crate::sim::World;
-use crate::sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::{StateHead, StateTable, StateTables};
+use winstorm_scenario::{Glance, HostRef, Plan, away};
+use winstorm_sim::World;
+use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
 
 const HOSTS: StateHead = ("hosts", &["state", "subnet", "address"]);
 const QUEUES: StateHead = ("queues", &["processor", "changes", "queries", "stream segments"]);
@@ -13,7 +12,7 @@ const QUEUES: StateHead = ("queues", &["processor", "changes", "queries", "strea
 /// The tables of these hosts, in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
-    let of_protocols = protocols().map(|protocol| protocol.watching.state);
+    let of_protocols = plan.plugins().iter().map(|protocol| protocol.watching.state);
     for tell in [of_any_host as fn(&Glance<'_>, &mut StateTables)].into_iter().chain(of_protocols) {
         for &me in hosts {
             out.host = plan.name_of(me).into();

@@ -1,10 +1,12 @@
 //! A swarm in a run: which faults this seed has, whether each keeps to the budgets, and what follows for the
 //! verdicts.
 
-use crate::base::{SimTime, Streams};
-use crate::measure::{ExpectationResult, Expected, Measure, SwarmResult, Verdict, faults};
-use crate::scenario::{FaultBudget, HostRef, Occurrence, Plan};
 use std::collections::BTreeSet;
+use winstorm_base::{SimTime, Streams};
+use winstorm_scenario::metrics::{
+    ExpectationResult, Expected, Measure, SwarmResult, Verdict, faults,
+};
+use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 
 /// Takes out what this seed has not, and ends the rest when healing begins.
 pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams) {

@@ -2,19 +2,19 @@
 
 use super::pool::{caught, in_order};
 use super::run::{RunOptions, run};
-use crate::base::Digest;
-use crate::measure::FaultSpan;
-use crate::measure::sampled::sample;
-use crate::measure::sweep::{
-    Combination, Faults, Finished, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
-};
-use crate::protocols::protocols;
-use crate::scenario::{Mistakes, Plan, SweepPlan};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{self, Write};
+use std::fmt;
+use std::fmt::Write;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use winstorm_base::Digest;
+use winstorm_scenario::metrics::FaultSpan;
+use winstorm_scenario::metrics::sampled::sample;
+use winstorm_scenario::metrics::sweep::{
+    Combination, Faults, Finished, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
+};
+use winstorm_scenario::{Mistakes, Plan, SweepPlan};
 
 /// Which runs of a sweep are wanted, and how.
 pub struct SweepOptions<'a> {
@@ -166,8 +166,8 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
                 expectations.push(name);
             }
         }
-        let all = protocols().filter_map(|protocol| protocol.watching.rules);
-        rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.title));
+        let all = combined.plugins().iter().filter_map(|protocol| protocol.watching.rules);
+        rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
         let named = alternatives.filter(|value| value.pick.starts_with("vary."));
@@ -185,7 +185,14 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
     expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
     let title = plan.plan.title.clone();
-    let mut sweep = Sweep::new(title, options.seeds.clone(), axes, combinations, expectations);
+    let mut sweep = Sweep::new(
+        plan.plan.plugins().catalogue().clone(),
+        title,
+        options.seeds.clone(),
+        axes,
+        combinations,
+        expectations,
+    );
     sweep.shard = options.shard;
     let given = |name: &str, values: &[String]| {
         values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()

@@ -4,12 +4,12 @@
 //! always hold more than half of the windows have to be judged, or the whole is not.
 
 use super::signal::{Judged, Mode};
-use crate::base::{SimDuration, SimTime};
-use crate::measure::definition::Definition;
-use crate::measure::figures::value as in_words;
-use crate::measure::lookups::LookupResult;
-use crate::measure::{Measure, Verdict, catalogue, faults};
-use crate::scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
+use winstorm_base::figures::value as in_words;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::definition::Definition;
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{Measure, Verdict, faults};
+use winstorm_scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
 
 /// Look-ups counted within a stretch.
 #[derive(Copy, Clone, Default, Debug)]
@@ -186,8 +186,11 @@ pub(super) fn stretch_broken_at(
 }
 
 /// Whether what a measure says of its limits now is so for good: too much is, of what cannot fall.
-pub(super) fn measure_is_final(Measured { name, figure, limit }: &Measured, holds: bool) -> bool {
-    let grows = match (figure, catalogue::find(name)) {
+pub(super) fn measure_is_final(
+    Measured { definition, figure, limit, .. }: &Measured,
+    holds: bool,
+) -> bool {
+    let grows = match (figure, definition) {
         (Figure::Count, _) => true,
         (Figure::Max, Some(measure)) => !measure.may_fall,
         _ => false,
@@ -197,9 +200,8 @@ pub(super) fn measure_is_final(Measured { name, figure, limit }: &Measured, hold
 
 /// The verdict on a measure: what was measured, how much it is, and what was wanted.
 pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure]) -> Judged {
-    let Measured { name, figure, limit } = measured;
+    let &Measured { definition, ref name, ref figure, ref limit } = measured;
     let found = measures.iter().find(|m| m.name == *name);
-    let definition = catalogue::find(name);
     let counted = definition.is_some_and(Definition::is_counted_when_seen);
     let (value, which) = match (found, figure) {
         (Some(measure), Figure::Count) => (measure.n as f64, "number of values"),
@@ -217,7 +219,7 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
     let holds = at_least.is_none_or(|low| value >= in_unit(low))
         && at_most.is_none_or(|high| value <= in_unit(high));
     // What has not recovered takes longer than that: more than enough may be too much, and too little enough.
-    let open = not_recovered(name, measures);
+    let open = not_recovered(measured, measures);
     let verdict = match (holds, open > 0.0) {
         (true, true) if at_most.is_some() => Verdict::NotJudged,
         (false, true) if at_least.is_some_and(|low| value < in_unit(low)) => Verdict::NotJudged,
@@ -251,8 +253,8 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
 }
 
 /// Of the time until everybody had recovered from a fault: how many had not at the end of the run.
-fn not_recovered(name: &str, measures: &[Measure]) -> f64 {
-    let time = catalogue::find(name).filter(|definition| **definition == faults::RECOVER_TIME);
+fn not_recovered(Measured { definition, name, .. }: &Measured, measures: &[Measure]) -> f64 {
+    let time = definition.filter(|definition| **definition == faults::RECOVER_TIME);
     let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
     let count = faults::NOT_RECOVERED.named(&parts);
     measures.iter().find(|measure| measure.name == count).map_or(0.0, |measure| measure.max)
@@ -291,9 +293,11 @@ mod tests {
             measure("net.bytes", "bytes", 1, 2244.0),
             measure("lookup.time", "s", 125, 4.5),
         ];
+        let catalogue = winstorm_scenario::metrics::Catalogue::default();
         let judged = |name: &str, figure, at_most| {
             let limit = Limit { at_least: None, at_most: Some(at_most) };
-            let measured = Measured { name: name.into(), figure, limit };
+            let measured =
+                Measured { definition: catalogue.find(name), name: name.into(), figure, limit };
             judge_measure(&measured, Mode::Always, &measures)
         };
         let (verdict, said) = judged("wins.answered_yes", Figure::Max, LimitValue::Count(3));
@@ -316,8 +320,11 @@ mod tests {
         let broken = |name: &str| {
             let at_most = Some(LimitValue::Duration(SimDuration::from_secs(1)));
             let limit = Limit { at_least: None, at_most };
-            let name = name.to_string();
-            measure_is_final(&Measured { name, figure: Figure::Max, limit }, false)
+            let definition = winstorm_scenario::metrics::Catalogue::default().find(name);
+            measure_is_final(
+                &Measured { definition, name: name.into(), figure: Figure::Max, limit },
+                false,
+            )
         };
         for grows in
             ["loss.unresolved_time", "databases.disagree_total", "lookup.time", "lookup.failed"]

@@ -1,15 +1,15 @@
 //! The moments of a run that a reader wants to see, and its faults as they were.
 
 use super::watchers::{WatcherCrew, WatchersNote};
-use crate::base::{ActorId, SimTime};
-use crate::measure::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
-use crate::scenario::{
-    HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words, machine_at,
-};
-use crate::sim::{Happening, LogEntry, What, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
+use winstorm_scenario::{
+    HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words, machine_at,
+};
+use winstorm_sim::{Happening, LogEntry, What, World};
 
 /// Notable events kept; a storm has thousands of the same.
 pub(super) const NOTABLE_MAX: usize = 400;

@@ -1,9 +1,9 @@
 //! Tracing a run: each event with its messages and with what came of it, in words. Nothing flows back.
 
-use crate::base::{ActorId, SimTime};
-use crate::measure::Incident;
-use crate::net::Postmark;
-use crate::sim::trace::Dispatched;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::Incident;
+use winstorm_sim::net::Postmark;
+use winstorm_sim::trace::Dispatched;
 
 /// Who is shown the events of a run.
 pub trait Tracer {

@@ -8,12 +8,11 @@ use super::measuring::Measuring;
 use super::narration::lookup_in_words;
 use super::probes::Probes;
 use super::timeline::Timeline;
-use crate::base::{ActorId, SimTime};
-use crate::measure::ExpectationResult;
-use crate::protocols::protocols;
-use crate::scenario::{Audience, Ended, HostRef, Narrator, Occurrence, Plan, View, Witness};
-use crate::sim::{Happening, What, World};
 use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{Audience, Ended, HostRef, Narrator, Occurrence, Plan, View, Witness};
+use winstorm_sim::{Happening, What, World};
 
 /// How many occurrences are looked at, from the latest back, to find the one that still lasts.
 const OVERLAPS_MAX: usize = 64;
@@ -34,7 +33,7 @@ pub(super) struct Watch {
 
 /// The witnesses that a plan needs.
 pub(super) fn witnesses(plan: &Arc<Plan>) -> Vec<Box<dyn Witness>> {
-    protocols().filter_map(|protocol| (protocol.watching.witness)(plan)).collect()
+    plan.plugins().iter().filter_map(|protocol| (protocol.watching.witness)(plan)).collect()
 }
 
 impl Watch {

@@ -5,13 +5,13 @@
 //! order wherever they are, and a run cannot tell; one whose conditions ask all the time keeps them at home.
 
 use super::timeline::NOTABLE_MAX;
-use crate::base::SimTime;
-use crate::measure::Watcher;
-use crate::scenario::HostRef;
-use crate::sim::{Happening, Happenings};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
 use std::thread::JoinHandle;
+use winstorm_base::SimTime;
+use winstorm_scenario::HostRef;
+use winstorm_scenario::metrics::Watcher;
+use winstorm_sim::{Happening, Happenings};
 
 /// Happenings that travel together: enough to be worth waking a thread, few enough to stay in the cache.
 const BATCH: usize = 4096;
@@ -145,10 +145,10 @@ impl CrewAway {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::measure::Readings;
-    use crate::sim::{HostId, What};
     use std::any::Any;
     use std::thread::ThreadId;
+    use winstorm_scenario::metrics::Readings;
+    use winstorm_sim::{HostId, What};
 
     /// When each happening was, and on which thread it was heard.
     #[derive(Default)]

@@ -7,14 +7,14 @@ mod addresses;
 mod names;
 
 use super::facts::*;
-use crate::net::Prefix;
-use crate::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
-use crate::wire::{CodePage, NetbiosName, ScopeId};
 use addresses::Renumbering;
 use names::Pseudonyms;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::Prefix;
+use winstorm_netbios::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// Replaces names, addresses and the names of files, alike in all exports; of quoted lines only the shape
 /// is left. Suffixes, times, counts, the last 16 bits of addresses and the last digits of names stay.

@@ -2,16 +2,15 @@
 //!
 //! Nothing is merged, weighed or filled in here: `None` is "the export does not say".
 
-use crate::base::{SimDuration, WallTime};
-use crate::net::Prefix;
-use crate::wins::{NameKind, RecordState};
-use crate::wire::lmhosts::LmhostsMapping;
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, ScopeId};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_netbios::wire::lmhosts::LmhostsMapping;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Everything that one export says.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -2,16 +2,15 @@
 
 use super::facts::*;
 use crate::audit::{NameVerdict, is_through_dns};
-use crate::base::{SimDuration, WallTime};
-use crate::net::Prefix;
 use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
-use crate::wins::replication::from_wire;
-use crate::wins::{NameKind, Owner, WinsProfile, WinsVersion};
-use crate::wire::name_service::NodeType;
-use crate::wire::replication::ReplicaRecord;
-use crate::wire::{NetbiosName, Suffix, is_a_host};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_netbios::wins::replication::from_wire;
+use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
+use winstorm_netbios::wire::replication::ReplicaRecord;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix, is_a_host};
 
 impl Export {
     /// The database of a server as replication carries it, still empty.

@@ -23,9 +23,9 @@ use super::key::RegKey;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
 use super::security::{GRANTS_MAX, Rights, Security, is_account};
 use super::value::{VALUE_DATA_MAX, Value, check_value_name};
-use crate::base::{CutShort, LittleEndian};
 use std::cmp::Ordering;
 use thiserror::Error;
+use winstorm_base::{CutShort, LittleEndian};
 
 const MAGIC: [u8; 4] = *b"WSRG";
 const VERSION: u16 = 1;
@@ -374,12 +374,6 @@ impl Builder {
     fn finish(mut self) -> (Box<str>, RegKey) {
         self.close(0);
         self.way.pop().unwrap_or_default()
-    }
-}
-
-impl From<CutShort<false>> for RecordFlaw {
-    fn from(_: CutShort<false>) -> RecordFlaw {
-        "a record that goes beyond the end"
     }
 }
 

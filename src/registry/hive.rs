@@ -6,13 +6,14 @@
 //! outside every hive are never written.
 
 use super::error::RegistryError;
-use super::format::{self, Checks, HiveState};
+use super::format;
+use super::format::{Checks, HiveState};
 use super::key::RegKey;
 use super::path::{KeyPath, is_name};
 use super::saved::check_depth;
 use super::tree::Registry;
-use crate::base::SimDuration;
 use std::sync::Arc;
+use winstorm_base::SimDuration;
 
 /// How long after the first change Windows writes a dirty hive by itself.
 pub const LAZY_FLUSH: SimDuration = SimDuration::from_secs(5);
@@ -280,7 +281,7 @@ impl Registry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::registry::Value;
+    use crate::Value;
 
     /// Whoever counts in the registry beside an export of 30 MB must not have all of it written each time.
     #[test]
@@ -326,7 +327,7 @@ mod tests {
         is_right(&mut registry);
         registry.set(&key, "text", Value::multi_sz(["a", "bc"])).expect("set");
         is_right(&mut registry);
-        let all = crate::registry::Security::of([("SYSTEM", crate::registry::Rights::READ)]);
+        let all = crate::Security::of([("SYSTEM", crate::Rights::READ)]);
         registry.set_security(&key, Some(all)).expect("set");
         is_right(&mut registry);
         registry.delete_value(&key, "text").expect("deleted");

@@ -8,9 +8,9 @@
 use super::path::{KeyPath, cmp_names};
 use super::security::Security;
 use super::value::Value;
-use crate::base::Digest;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use winstorm_base::Digest;
 
 /// A key: its values, its subkeys, and its descriptor if it has one of its own. Equal is what has the same
 /// content in the same writing: names that differ in case are different here.
@@ -193,7 +193,7 @@ impl RegKey {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::registry::Rights;
+    use crate::Rights;
 
     #[test]
     fn the_digest_sees_everything() {

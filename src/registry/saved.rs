@@ -5,7 +5,8 @@
 //! both while the account lacks rights (Q192493). Watches are not told of a restore.
 
 use super::error::RegistryError;
-use super::format::{self, Checks, HiveState};
+use super::format;
+use super::format::{Checks, HiveState};
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, Security};

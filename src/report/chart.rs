@@ -7,10 +7,10 @@
 use super::canvas::{png, svg};
 use super::format::{capital, title_of, words};
 use super::{draw, strips};
-use crate::measure::catalogue::{FIRST_CHARTS, YES_OR_NO, captions};
-use crate::measure::sampled::{close_up, telling};
-use crate::measure::{By, FaultSpan, RunResult};
 use std::collections::BTreeSet;
+use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
+use winstorm_scenario::metrics::sampled::{close_up, telling};
+use winstorm_scenario::metrics::{By, Catalogue, FaultSpan, RunResult};
 
 /// Width and height of a chart in pixels; one of few strips is less high.
 pub(super) const SIZE: (u32, u32) = (1200, 600);
@@ -72,7 +72,7 @@ pub(super) struct Panel {
 #[derive(Clone, Debug)]
 pub(super) struct ChartLine {
     pub(super) name: String,
-    /// See [`crate::measure::Series::steps`].
+    /// See [`winstorm_scenario::metrics::Series::steps`].
     pub(super) steps: bool,
     /// Time and value; for a distribution the value and how many are at most so large; for a strip the
     /// values, ascending, and nothing.
@@ -94,9 +94,15 @@ impl ChartLine {
 
 impl Chart {
     /// A chart without lines, of the values of a chart of runs.
-    pub(super) fn over_time(chart: &str, line: &str, unit: &str, until: f64) -> Chart {
+    pub(super) fn over_time(
+        catalogue: &Catalogue,
+        chart: &str,
+        line: &str,
+        unit: &str,
+        until: f64,
+    ) -> Chart {
         let kind = ChartKind::Time { from: 0.0, until };
-        let (title, what) = describe(chart, unit, kind);
+        let (title, what) = describe(catalogue, chart, unit, kind);
         let named = if line.is_empty() { chart.to_string() } else { format!("{chart}-{line}") };
         let title = if line.is_empty() { title } else { format!("{title}: {line}") };
         Chart { key: chart.into(), kind, ..Chart::strips(&named, title, what, unit) }
@@ -197,7 +203,7 @@ fn place<'a>(
     if all.iter().any(|c| c.name == own) {
         own.push_str("-distribution");
     }
-    let (title, what) = describe(chart, unit, kind);
+    let (title, what) = describe(&result.catalogue, chart, unit, kind);
     let run = format!("{} · seed {}", title_of(result), result.seed);
     let subtitle = result.overrides.iter().fold(run, |text, set| text + " · " + set);
     let steps = result.notable.iter().filter(|moment| moment.by == By::Step);
@@ -208,8 +214,8 @@ fn place<'a>(
 }
 
 /// Title and axis text of a chart; unknown ones are called what they are named.
-fn describe(chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
-    for &(name, title, what) in captions() {
+fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
+    for &(name, title, what) in catalogue.captions() {
         if let Some(rest) =
             chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
         {
@@ -272,11 +278,12 @@ mod tests {
             name: format!("cut at {from}"),
             from,
             until: from + 20.0,
-            packets: Some(crate::measure::PacketsHit { how: "stopped", count }),
+            packets: Some(winstorm_scenario::metrics::PacketsHit { how: "stopped", count }),
             ..Default::default()
         };
         let close_to = |counts: [u64; 3]| {
-            let mut chart = Chart::over_time("resolution", "", "%", 36_000.0);
+            let mut chart =
+                Chart::over_time(&Catalogue::default(), "resolution", "", "%", 36_000.0);
             chart.faults =
                 (1u32..).zip(counts).map(|(n, c)| fault(f64::from(n) * 3600.0, c)).collect();
             finish(vec![chart], 36_000.0)[1].title.clone()

@@ -1,9 +1,9 @@
 //! Commands as the program prints them: whatever names are in them, a line can be pasted into a POSIX shell.
 
-use crate::base::{SimDuration, visible};
-use crate::measure::sweep::Sweep;
-use crate::measure::{ExpectationResult, RunResult};
 use std::path::Path;
+use winstorm_base::{SimDuration, visible};
+use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// A command as one types it.
 pub fn shell_line(words: &[String]) -> String {

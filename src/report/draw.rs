@@ -9,8 +9,8 @@
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, SIZE};
 use super::format::{so_many, value};
-use super::ticks::{self, Tick};
-use super::{panels, strips};
+use super::ticks::Tick;
+use super::{panels, strips, ticks};
 use plotters::style::RGBColor;
 use std::collections::BTreeMap;
 
@@ -240,7 +240,7 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
                 _ => bars.push((left, right)),
             }
         }
-        let colour = if line.name.ends_with(crate::measure::catalogue::NOBODY) {
+        let colour = if line.name.ends_with(winstorm_scenario::metrics::catalogue::NOBODY) {
             AXIS
         } else {
             PALETTE[lane % PALETTE.len()]
@@ -563,8 +563,8 @@ mod tests {
 
     #[test]
     fn a_fault_that_comes_again_and_again_is_named_once() {
-        let mut chart = Chart::over_time("queue", "", "requests", 3600.0);
-        let fault = |i: u32, name: &str| crate::measure::FaultSpan {
+        let mut chart = Chart::over_time(&Default::default(), "queue", "", "requests", 3600.0);
+        let fault = |i: u32, name: &str| winstorm_scenario::metrics::FaultSpan {
             name: name.into(),
             from: f64::from(i) * 100.0,
             until: f64::from(i) * 100.0 + 20.0,
@@ -586,7 +586,13 @@ mod tests {
 
     #[test]
     fn what_is_so_or_not_is_a_bar_in_a_lane_of_its_own() {
-        let mut chart = Chart::over_time("who", "", crate::measure::catalogue::YES_OR_NO, 100.0);
+        let mut chart = Chart::over_time(
+            &Default::default(),
+            "who",
+            "",
+            winstorm_scenario::metrics::catalogue::YES_OR_NO,
+            100.0,
+        );
         for points in [vec![(0.0, 1.0), (40.0, 0.0), (70.0, 1.0)], vec![(40.0, 1.0), (70.0, 0.0)]] {
             chart.lines.push(ChartLine::new("one".into(), true, points));
         }

@@ -1,9 +1,9 @@
 //! What reports write as people read it: clock times, dates, names, markup. Figures are written by
-//! [`crate::measure::figures`].
+//! [`winstorm_base::figures`].
 
-pub(super) use crate::measure::figures::{duration, grouped, number, seconds_per, so_many, value};
-use crate::measure::{RunResult, catalogue};
 use std::collections::BTreeSet;
+pub(super) use winstorm_base::figures::{duration, grouped, number, seconds_per, so_many, value};
+use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
 
 /// Seconds since the start of the run as the clock shows them: `09:00:00`, `2d 09:00:00`, and with
 /// milliseconds only where there are any: `09:00:04.500`.
@@ -35,19 +35,18 @@ pub(super) fn date(days: u64) -> String {
     format!("{weekday}, {}-{month:02}-{of_month:02}", cycle * 400 + year + next)
 }
 
-/// What a person calls a dotted or dashed name: `lookup.stale_answers` reads `lookup stale answers`, and an
-/// entry of the event log says what it means: `event 4224 (the database failed)`.
+/// Replaces the separators of a name by spaces: `lookup.stale_answers` becomes `lookup stale answers`.
 pub(super) fn words(name: &str) -> String {
-    if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        return catalogue::event_in_words(id, &catalogue::events(|_| true));
-    }
     name.replace(['.', '_', '-'], " ")
 }
 
 /// A measure as a person calls it: `lookup time`; what the scenario names comes first: `power cut: recover
 /// time`, `billing: downtime`.
-pub(super) fn called(name: &str) -> String {
-    let known = catalogue::find(name).filter(|known| !known.is_counted_when_seen());
+pub(super) fn called(catalogue: &Catalogue, name: &str) -> String {
+    if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
+        return catalogue::event_in_words(id, catalogue.events());
+    }
+    let known = catalogue.find(name).filter(|known| !known.is_counted_when_seen());
     let Some(parts) = known.and_then(|known| known.parts(name)) else { return words(name) };
     let whose: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(words).collect();
     let what = name.rsplit('.').next().unwrap_or_default();
@@ -59,7 +58,7 @@ pub(super) fn called(name: &str) -> String {
 
 /// The same in one run, which knows what its events meant.
 pub(super) fn called_in(result: &RunResult, name: &str) -> String {
-    result.labels.get(name).cloned().unwrap_or_else(|| called(name))
+    result.labels.get(name).cloned().unwrap_or_else(|| called(&result.catalogue, name))
 }
 
 /// The text for HTML and XML, with everything that could be markup escaped.
@@ -106,6 +105,9 @@ pub(super) fn in_order_once<T: Ord + Clone>(items: impl Iterator<Item = T>) -> V
 #[cfg(test)]
 mod tests {
     use super::*;
+    use winstorm_scenario::metrics::Heading;
+    use winstorm_scenario::metrics::definition::measures;
+    use winstorm_scenario::{Plugins, Protocol, Watching};
 
     #[test]
     fn clocks_show_days_and_milliseconds_only_where_there_are_any() {
@@ -122,6 +124,17 @@ mod tests {
         assert_eq!(date(951_782_400 / 86_400 + 1), "Wednesday, 2000-03-01");
     }
 
+    measures! {
+        GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, Nothing, "Of one group.";
+        DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, Nothing, "Of all groups.";
+        DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing, "Time to detect a failure.";
+        BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, Nothing, "Violations of one invariant.";
+    }
+    static PLUGIN: Protocol = Protocol {
+        watching: Watching { measures: &[(Heading::Failover, MEASURES)], ..Watching::NOTHING },
+        ..Protocol::NOTHING
+    };
+
     #[test]
     fn measures_begin_with_what_the_scenario_names() {
         for (name, text) in [
@@ -133,7 +146,7 @@ mod tests {
             ("cluster.broken.one-owner", "cluster broken one owner"),
             ("no.such", "no such"),
         ] {
-            assert_eq!(called(name), text);
+            assert_eq!(called(Plugins::new(&[&PLUGIN]).catalogue(), name), text);
         }
         assert_eq!([1, 2, 1000].map(|n| so_many(n, "run")), ["1 run", "2 runs", "1,000 runs"]);
     }

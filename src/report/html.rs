@@ -3,9 +3,9 @@
 use super::Chart;
 use super::format::{escape, grouped};
 use super::summary::{DONE, verdict_key, verdict_word};
-use crate::measure::Verdict;
-use crate::measure::definition::slug;
 use std::fmt::Display;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::definition::slug;
 
 const CSS: &str = include_str!("style.css");
 

@@ -2,10 +2,11 @@
 
 use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
-use super::summary::{Paint, Style, columns, hanging, heading, more, one_line, wrap};
-use crate::measure::impact::{Impact, ImpactKind, NameNeed};
-use crate::wire::name_calls::LookupWay;
+use super::summary::{Paint, Style, heading, more};
 use serde::Serialize;
+use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
+use winstorm_wire::name_calls::LookupWay;
 
 /// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
 const ROWS_MAX: usize = 10;

@@ -5,14 +5,14 @@ use super::command::about_failure;
 use super::format::title_of;
 use super::json::reason_json;
 use super::summary::{
-    Paint, Style, WIDTH_MIN, columns, hanging, heading, more, one_line, reasons, verdict_paint,
-    verdict_word, wrap,
-};
-use crate::base::SimTime;
-use crate::measure::{
-    ExpectationResult, Explanation, Likelihood, NearRun, Parting, Reason, RunResult,
+    Paint, Style, WIDTH_MIN, heading, more, reasons, verdict_paint, verdict_word,
 };
 use serde_json::{Value, json};
+use winstorm_base::SimTime;
+use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_scenario::metrics::{
+    ExpectationResult, Explanation, Likelihood, NearRun, Parting, Reason, RunResult,
+};
 
 /// Rows of a difference, and of what happened in a step, unless all are asked for.
 const ROWS_MAX: usize = 16;
@@ -194,7 +194,7 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     let last = curve.points.last().map_or(0.0, |point| point.0.as_secs_f64());
     // Some room behind the failure: a step at the very edge would not be seen.
     let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
-    let mut chart = Chart::over_time("when", "", "%", until);
+    let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
     chart.title = format!("How likely the failure is: {}", curve.failure.title());
     chart.subtitle = format!(
         "{} · seed {} · {} runs from each moment",

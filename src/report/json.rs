@@ -5,15 +5,16 @@
 //! measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm` are there
 //! only if there were any.
 
-use super::impact::{self, ImpactLine};
+use super::impact;
+use super::impact::ImpactLine;
 use super::timeline::{TimelineEntry, entries};
-use crate::measure::{
-    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, SwarmResult,
-    Verdict,
-};
 use serde::Serialize;
 use serde::ser::Serializer;
 use serde_json::{Value, json};
+use winstorm_scenario::metrics::{
+    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, SwarmResult,
+    Verdict,
+};
 
 #[derive(Serialize)]
 struct RunSummary<'a> {

@@ -11,12 +11,12 @@
 use super::folder::{Folder, LIST, list, part_name};
 use super::sweep::run_files;
 use super::{Chart, charts, json_pretty, page, timeline};
-use crate::measure::RunResult;
-use crate::scenario::Plan;
-use std::fmt;
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::{fmt, io};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::RunResult;
 
 /// What was tried where a folder could not be made.
 const CREATE: &str = "create the folder";

@@ -5,8 +5,6 @@
 //! from IPv4 addresses, so a packet shows its final receiver's and not the next router's. The bytes depend
 //! on nothing but the packets: equal runs give equal files on every machine.
 
-use crate::base::SimTime;
-use crate::net::{PacketHeader, TcpSegment, Transport};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::{
@@ -14,10 +12,13 @@ use pcap_file::pcapng::blocks::interface_description::{
 };
 use pcap_file::{DataLink, Endianness, PcapError};
 use std::borrow::Cow;
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use thiserror::Error;
+use winstorm_base::SimTime;
+use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 
 /// The longest piece of a stream in one segment, as on Ethernet. Longer ones are cut.
 pub const SEGMENT_LEN_MAX: usize = 1460;

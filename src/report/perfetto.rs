@@ -5,12 +5,13 @@
 //! of its own, so that no two slices of a track overlap in part, which Perfetto counts as an error. Times
 //! count from the start of the run: as a decimal number the microseconds of a date are only good to 128 ns.
 
-use crate::base::{ActorId, SimDuration, SimTime};
-use crate::measure::{FaultSpan, Incident, PacketWords};
-use crate::net::DropCause;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
+use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_scenario::metrics::{FaultSpan, Incident, PacketWords};
+use winstorm_sim::net::DropCause;
 
 /// Messages that are remembered: one that is taken after so many others were sent gets no flow.
 const MESSAGES_MAX: usize = 200_000;

@@ -2,9 +2,10 @@
 
 use super::format::{clock, title_of};
 use super::json::{InOrder, compact};
-use super::summary::{Paint, Style, columns, heading, more, one_line};
-use crate::measure::{FaultSpan, RunResult, StateTable};
+use super::summary::{Paint, Style, heading, more};
 use serde::Serialize;
+use winstorm_base::text::{columns, one_line};
+use winstorm_scenario::metrics::{FaultSpan, RunResult, StateTable};
 
 /// Rows of a table, unless all are asked for.
 const ROWS_MAX: usize = 40;

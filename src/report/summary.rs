@@ -6,12 +6,13 @@
 
 use super::command::{about_failure, again};
 use super::format::{called_in, clock, duration, seconds_per, title_of, value};
-use super::timeline::{self, fault_figures};
-use crate::base::visible;
-use crate::measure::catalogue::{find, rank};
-use crate::measure::definition::Better;
-use crate::measure::{FaultSpan, Measure, Rank, Reason, RunResult, Verdict};
+use super::timeline;
+use super::timeline::fault_figures;
 use std::path::PathBuf;
+use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::visible;
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, Measure, Rank, Reason, RunResult, Verdict};
 
 /// Narrower than this no table stays readable, so a narrower terminal breaks the lines itself.
 pub(super) const WIDTH_MIN: usize = 60;
@@ -309,12 +310,12 @@ pub(super) fn is_single(m: &Measure) -> bool {
 }
 
 /// The rows that there is room for, in their order. Zeros give way first, then details, the last ones first.
-fn most_telling<'a>(rows: &[&'a Measure]) -> Vec<&'a Measure> {
+fn most_telling<'a>(catalogue: &Catalogue, rows: &[&'a Measure]) -> Vec<&'a Measure> {
     let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
     kept.sort_by_cached_key(|(_, m)| {
         // No success at all is news.
-        let is_wanted = || find(&m.name).is_some_and(|it| it.better == Better::More);
-        (m.max == 0.0 && !is_wanted(), matches!(rank(&m.name), Rank::Detail(_)))
+        let is_wanted = || catalogue.find(&m.name).is_some_and(|it| it.better == Better::More);
+        (m.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&m.name), Rank::Detail(_)))
     });
     kept.truncate(ROWS_MAX);
     kept.sort_by_key(|(place, _)| *place);
@@ -325,7 +326,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let slugs: Vec<String> = result.faults.iter().take(FAULTS_MAX).map(FaultSpan::slug).collect();
     let free = |m: &&Measure| !slugs.iter().any(|s| fault_measure(&m.name, s).is_some());
     let rows: Vec<&Measure> = result.measures.iter().filter(free).collect();
-    let shown = most_telling(&rows);
+    let shown = most_telling(&result.catalogue, &rows);
     let (single, spread): (Vec<&Measure>, Vec<&Measure>) =
         shown.iter().copied().partition(|m| is_single(m));
     let longest = shown.iter().map(|m| columns(&called_in(result, &m.name))).max().unwrap_or(0);
@@ -431,53 +432,20 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
     }
 }
 
-/// A name from a scenario may hold anything; on the terminal it is one line without control characters.
-pub(super) fn one_line(text: &str) -> String {
-    let clean: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    clean.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-pub(super) fn columns(text: &str) -> usize {
-    text.chars().count()
-}
-
-/// Any text as it stands from column `indent` on: broken at spaces, its further lines indented.
-pub fn hanging(text: &str, indent: usize, width: usize) -> String {
-    wrap(one_line(text).split(' '), " ", width.saturating_sub(indent))
-        .join(&format!("\n{:indent$}", ""))
-}
-
-/// Joins items, breaking lines only between them: one longer than the width stays whole, so it can be copied.
-pub(super) fn wrap<'a>(
-    items: impl Iterator<Item = &'a str>,
-    by: &str,
-    width: usize,
-) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for item in items {
-        match lines.last_mut() {
-            Some(line) if columns(line) + columns(by) + columns(item) <= width => {
-                line.extend([by, item])
-            }
-            _ => lines.push(item.to_string()),
-        }
-    }
-    lines
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn zeros_and_then_details_make_room_and_the_order_stays() {
-        let row = |name, value| find(name).expect("a measure").count(&[], value);
+        let catalogue = Catalogue::default();
+        let row = |name, value| catalogue.find(name).expect("a measure").count(&[], value);
         let first = [row("lookup.stale", 0.0), row("net.bytes", 9.0), row("lookup.success", 0.0)];
         let other = row("lookup.count", 1.0);
         for too_many in 0..3 {
             let others = std::iter::repeat_n(&other, ROWS_MAX - first.len() + too_many);
             let rows: Vec<&Measure> = first.iter().chain(others).collect();
-            assert_eq!(most_telling(&rows), rows[too_many..]);
+            assert_eq!(most_telling(&catalogue, &rows), rows[too_many..]);
         }
     }
 }

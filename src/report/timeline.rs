@@ -3,8 +3,8 @@
 
 use super::format::{clock, date, grouped};
 use super::summary::{brief, fault_measure};
-use crate::measure::{By, FaultSpan, Measure, RunResult};
 use serde::Serialize;
+use winstorm_scenario::metrics::{By, FaultSpan, Measure, RunResult};
 
 /// One entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]

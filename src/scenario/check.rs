@@ -6,8 +6,10 @@
 use super::diagnose::{Basis, Mistake, Mistakes, listed, nearest};
 use super::document::{Item, Span, Table, Toml, write_value};
 use super::language::{EACH_OF, Key, Kind, Lead, SCENARIO, Spec, lead, meanings, tables_of};
-use super::values::{self, Unfit};
-use crate::wire::{Suffix, WrittenName};
+use super::values;
+use super::values::Unfit;
+use crate::grammar::Vocabulary;
+use winstorm_wire::{Suffix, WrittenName};
 
 /// Lists of allowed keys and words are cut after this many, so that the message stays readable.
 const LISTED: usize = 16;
@@ -15,24 +17,32 @@ const LISTED: usize = 16;
 const TABLES_LISTED: usize = 3;
 
 /// Checks a table against its specification; `span` is where a missing key is reported.
-pub fn check_table(table: &Table, spec: &'static Spec, span: Span, out: &mut Mistakes) {
+pub fn check_table(
+    vocabulary: &Vocabulary,
+    table: &Table,
+    spec: &'static Spec,
+    span: Span,
+    out: &mut Mistakes,
+) {
     // A key written otherwise is there: that it is missing would be the same mistake once more.
     let mut meant = Vec::new();
     // One that is like no other may stand for any key that is missing.
     let mut is_unclear = false;
     for entry in &table.entries {
-        match spec.find(&entry.key) {
-            Some(key) => check(&entry.node, &key.kind, &entry.key, entry.key_span, out),
+        match spec.find(vocabulary, &entry.key) {
+            Some(key) => check(vocabulary, &entry.node, &key.kind, &entry.key, entry.key_span, out),
             None => {
-                let (mistake, key) = unknown_key(&entry.key, entry.key_span, spec, table);
+                let (mistake, key) =
+                    unknown_key(vocabulary, &entry.key, entry.key_span, spec, table);
                 out.add(mistake);
                 meant.extend(key);
-                is_unclear |= key.is_none() && belongs_in(&entry.key, spec, table).is_none();
+                is_unclear |=
+                    key.is_none() && belongs_in(vocabulary, &entry.key, spec, table).is_none();
             }
         }
     }
     let several = table.get(EACH_OF).is_some();
-    let missing = spec.required(several).filter(|key| table.get(key.name).is_none());
+    let missing = spec.required(vocabulary, several).filter(|key| table.get(key.name).is_none());
     for key in missing.filter(|key| !is_unclear && !meant.contains(&key.name)) {
         out.add(
             Mistake::new(span, format!("{} needs the key `{}`", spec.what, key.name))
@@ -40,7 +50,7 @@ pub fn check_table(table: &Table, spec: &'static Spec, span: Span, out: &mut Mis
         );
     }
     for choice in spec.choices {
-        let keys = (choice.keys)();
+        let keys = choice.keys(vocabulary);
         let mut there = table.entries.iter().filter(|e| keys.iter().any(|k| k.name == e.key));
         let (first, second) = (there.next(), there.next());
         if first.is_none() {
@@ -59,33 +69,36 @@ pub fn check_table(table: &Table, spec: &'static Spec, span: Span, out: &mut Mis
 }
 
 /// Whether a table says this, if only in a word that is none of its keys.
-pub fn says(table: &Table, key: &str, spec: &'static Spec) -> bool {
-    let means = |word: &str| spec.find(word).is_none() && meant_key(word, spec) == Some(key);
+pub fn says(vocabulary: &Vocabulary, table: &Table, key: &str, spec: &'static Spec) -> bool {
+    let means = |word: &str| {
+        spec.find(vocabulary, word).is_none() && meant_key(vocabulary, word, spec) == Some(key)
+    };
     table.get(key).is_some() || table.entries.iter().any(|entry| means(&entry.key))
 }
 
 /// The key of a table that was most likely meant by a word that is none.
-pub fn meant_key(word: &str, spec: &'static Spec) -> Option<&'static str> {
-    match lead(word, spec) {
+pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<&'static str> {
+    match lead(vocabulary, word, spec) {
         Some(Lead::Here(key)) => Some(key.name),
-        _ => nearest(word, spec.all_keys().map(|key| key.name)),
+        _ => nearest(word, spec.all_keys(vocabulary).map(|key| key.name)),
     }
 }
 
 /// The mistake that a key is, and the key of this table that was most likely meant.
 fn unknown_key(
+    vocabulary: &Vocabulary,
     key: &str,
     span: Span,
     spec: &'static Spec,
     table: &Table,
 ) -> (Mistake, Option<&'static str>) {
     let mistake = Mistake::new(span, format!("unknown key `{key}`"));
-    let names = || spec.all_keys().map(|key| key.name);
+    let names = || spec.all_keys(vocabulary).map(|key| key.name);
     let takes = |near| format!("{} takes: {}", spec.what, listed(near, names(), LISTED));
-    if let Some(inner) = belongs_in(key, spec, table) {
+    if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
         return (mistake.hint(format!("it belongs in `{inner}`")).note(takes(None)), None);
     }
-    let lead = lead(key, spec);
+    let lead = lead(vocabulary, key, spec);
     if let Some(Lead::Here(same)) = lead {
         let mistake = mistake.suggest(Some(same.name));
         let mistake = mistake.note(format!("`{}`: {}", same.name, same.doc));
@@ -106,27 +119,43 @@ fn unknown_key(
 }
 
 /// The table inside this one that takes a key: the one that is there, or the only one there could be.
-fn belongs_in(key: &str, spec: &'static Spec, table: &Table) -> Option<&'static str> {
-    let takes = |outer: &'static Key| tables_of(&outer.kind).any(|inner| inner.find(key).is_some());
-    let keys = spec.all_keys().filter(|&outer| takes(outer));
+fn belongs_in(
+    vocabulary: &Vocabulary,
+    key: &str,
+    spec: &'static Spec,
+    table: &Table,
+) -> Option<&'static str> {
+    let takes = |outer: &'static Key| {
+        tables_of(&outer.kind).any(|inner| inner.find(vocabulary, key).is_some())
+    };
+    let keys = spec.all_keys(vocabulary).filter(|&outer| takes(outer));
     let inner: Vec<&'static str> = keys.map(|outer| outer.name).collect();
     let there = inner.iter().find(|name| table.get(name).is_some()).copied();
     there.or(if let [one] = inner.as_slice() { Some(*one) } else { None })
 }
 
 /// Checks a value. `key` and `key_span` name it in messages.
-fn check(node: &Item, kind: &Kind, key: &str, key_span: Span, out: &mut Mistakes) {
+fn check(
+    vocabulary: &Vocabulary,
+    node: &Item,
+    kind: &Kind,
+    key: &str,
+    key_span: Span,
+    out: &mut Mistakes,
+) {
     match (kind, &node.value) {
         (Kind::Any | Kind::Vary, _) => {}
-        (Kind::Table(spec), Toml::Table(table)) => check_table(table, spec, key_span, out),
+        (Kind::Table(spec), Toml::Table(table)) => {
+            check_table(vocabulary, table, spec, key_span, out)
+        }
         (Kind::List(item), Toml::List(items)) => {
             for node in items {
-                check(node, item, key, node.span, out);
+                check(vocabulary, node, item, key, node.span, out);
             }
         }
         (Kind::Hosts | Kind::Refs(_), Toml::List(items)) => {
             for node in items {
-                check(node, &Kind::Text, key, node.span, out);
+                check(vocabulary, node, &Kind::Text, key, node.span, out);
             }
         }
         (Kind::Named(what, item), Toml::Table(table)) => {
@@ -134,19 +163,26 @@ fn check(node: &Item, kind: &Kind, key: &str, key_span: Span, out: &mut Mistakes
                 if entry.key.trim().is_empty() {
                     out.add(Mistake::new(entry.key_span, format!("a {what} needs a name")));
                 }
-                check(&entry.node, item, &entry.key, entry.key_span, out);
+                check(vocabulary, &entry.node, item, &entry.key, entry.key_span, out);
             }
         }
-        (Kind::Either(kinds), _) => check_either(node, kinds, key, key_span, out),
+        (Kind::Either(kinds), _) => check_either(vocabulary, node, kinds, key, key_span, out),
         _ => {
-            if let Err(unfit) = fits(node, kind) {
-                out.add(unfit_mistake(node, kind, key, unfit).based_on(Basis::Value));
+            if let Err(unfit) = fits(vocabulary, node, kind) {
+                out.add(unfit_mistake(vocabulary, node, kind, key, unfit).based_on(Basis::Value));
             }
         }
     }
 }
 
-fn check_either(node: &Item, kinds: &[Kind], key: &str, key_span: Span, out: &mut Mistakes) {
+fn check_either(
+    vocabulary: &Vocabulary,
+    node: &Item,
+    kinds: &[Kind],
+    key: &str,
+    key_span: Span,
+    out: &mut Mistakes,
+) {
     // Structured alternatives are told apart by their type; scalars by whether they fit.
     let same_type = |kind: &&Kind| match (&node.value, kind) {
         (Toml::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
@@ -158,13 +194,13 @@ fn check_either(node: &Item, kinds: &[Kind], key: &str, key_span: Span, out: &mu
     };
     let candidates: Vec<&Kind> = kinds.iter().filter(same_type).collect();
     match candidates.as_slice() {
-        [one] => check(node, one, key, key_span, out),
+        [one] => check(vocabulary, node, one, key, key_span, out),
         [] => {
             let wanted: Vec<String> = kinds.iter().map(describe).collect();
             let message = format!("`{key}` is {}, not {}", node.type_name(), wanted.join(" or "));
             out.add(Mistake::new(node.span, message));
         }
-        several if several.iter().any(|kind| fits(node, kind).is_ok()) => {}
+        several if several.iter().any(|kind| fits(vocabulary, node, kind).is_ok()) => {}
         several => {
             let wanted: Vec<String> = several.iter().map(|kind| describe(kind)).collect();
             let message = format!("bad value for `{key}`");
@@ -175,7 +211,13 @@ fn check_either(node: &Item, kinds: &[Kind], key: &str, key_span: Span, out: &mu
     }
 }
 
-fn unfit_mistake(node: &Item, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
+fn unfit_mistake(
+    vocabulary: &Vocabulary,
+    node: &Item,
+    kind: &Kind,
+    key: &str,
+    unfit: Unfit,
+) -> Mistake {
     let message = match node.text() {
         Some(text) if text.trim().is_empty() => format!("`{key}` is empty"),
         _ if unfit.why.is_empty() => {
@@ -194,8 +236,9 @@ fn unfit_mistake(node: &Item, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
         kind => describe(kind),
     };
     if why.is_empty() && unfit.meant.is_none() || message_says_it(&mistake) {
-        let is_entry = SCENARIO.find(key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
-        return match (&node.value, wrapped(node, kind)) {
+        let is_entry =
+            SCENARIO.find(vocabulary, key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
+        return match (&node.value, wrapped(vocabulary, node, kind)) {
             (Toml::Table(_), _) if is_entry => {
                 mistake.hint(format!("write [[{key}]] above the keys of each"))
             }
@@ -213,15 +256,19 @@ fn unfit_mistake(node: &Item, kind: &Kind, key: &str, unfit: Unfit) -> Mistake {
 }
 
 /// A value with the brackets or the key that it lacks: `["wins"]`, `{ at_least = "99%" }`.
-fn wrapped(node: &Item, kind: &Kind) -> Option<String> {
+fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> {
     match kind {
-        Kind::List(item) if fits(node, item).is_ok() => Some(format!("[{}]", write_value(node))),
+        Kind::List(item) if fits(vocabulary, node, item).is_ok() => {
+            Some(format!("[{}]", write_value(node)))
+        }
         Kind::Table(spec) => {
             // A key that takes any text says nothing about which was meant.
             let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
-            let takes =
-                |key: &&Key| fits(node, &key.kind).is_ok() && fits(&any, &key.kind).is_err();
-            let key = spec.all_keys().find(takes)?;
+            let takes = |key: &&Key| {
+                fits(vocabulary, node, &key.kind).is_ok()
+                    && fits(vocabulary, &any, &key.kind).is_err()
+            };
+            let key = spec.all_keys(vocabulary).find(takes)?;
             Some(format!("{{ {} = {} }}", key.name, write_value(node)))
         }
         _ => None,
@@ -234,7 +281,7 @@ fn message_says_it(mistake: &Mistake) -> bool {
 }
 
 /// Whether a scalar is what it should be.
-pub fn fits(node: &Item, kind: &Kind) -> Result<(), Unfit> {
+pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unfit> {
     let wrong_type = Err(Unfit { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
         (Toml::Switch(_), Kind::Switch) => return Ok(()),
@@ -276,7 +323,7 @@ pub fn fits(node: &Item, kind: &Kind) -> Result<(), Unfit> {
         Kind::Word(words) if words.contains(&text) => Ok(()),
         Kind::Word(words) => Err(Unfit {
             why: "no such word".to_string(),
-            meant: meanings(text)
+            meant: meanings(vocabulary, text)
                 .find(|word| words.contains(word))
                 .or_else(|| nearest(text, words.iter().copied()))
                 .map(str::to_string),

@@ -7,11 +7,12 @@ use super::plan::Plan;
 use super::step::Step;
 use super::types::HostRef;
 use super::witness::{Ended, Witness};
-use crate::base::{Odds, SimDuration, SimTime};
-use crate::measure::lookups::LookupResult;
-use crate::measure::{Breach, Watcher};
-use crate::sim::{What, World};
+use crate::metrics::definition::Definition;
+use crate::metrics::lookups::LookupResult;
+use crate::metrics::{Breach, Watcher};
 use std::any::Any;
+use winstorm_base::{Odds, SimDuration, SimTime};
+use winstorm_sim::{What, World};
 
 /// What must hold, or must not.
 pub struct Condition {
@@ -97,6 +98,8 @@ pub struct Tally {
 /// A measure and its limits.
 #[derive(Clone, Debug)]
 pub struct Measured {
+    /// The definition of the metric; `None` for a metric that a probe creates.
+    pub definition: Option<&'static Definition>,
     /// Its dotted name: `replication.lag`.
     pub name: String,
     /// Which figure of its distribution.

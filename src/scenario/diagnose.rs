@@ -6,10 +6,11 @@
 //! read `path:line:column` from the second line.
 
 use super::types::Span;
-use crate::measure::Note;
-use crate::measure::figures::so_many;
+use crate::metrics::Note;
 use std::collections::BTreeMap;
-use std::fmt::{self, Write};
+use std::fmt;
+use std::fmt::Write;
+use winstorm_base::figures::so_many;
 
 /// What must be right elsewhere for something to be a mistake.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

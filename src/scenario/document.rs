@@ -215,23 +215,23 @@ fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> T
 
 impl Table {
     /// Where a key of this table stands.
-    pub(crate) fn key_span(&self, key: &str) -> Option<Span> {
+    pub fn key_span(&self, key: &str) -> Option<Span> {
         self.entries.iter().find(|entry| entry.key == key).map(|entry| entry.key_span)
     }
     /// The table below a key; an empty one if there is none.
-    pub(crate) fn inner(&self, key: &str) -> &Table {
+    pub fn inner(&self, key: &str) -> &Table {
         self.get(key).map_or(&EMPTY, Item::keys)
     }
     /// Where the value of a key stands.
-    pub(crate) fn span(&self, key: &str) -> Span {
+    pub fn span(&self, key: &str) -> Span {
         self.span_or(key, Span::default())
     }
     /// The same, or another place if it is not there.
-    pub(crate) fn span_or(&self, key: &str, other: Span) -> Span {
+    pub fn span_or(&self, key: &str, other: Span) -> Span {
         self.get(key).map_or(other, |node| node.span)
     }
     /// Where to point when all of it is meant: at its first key.
-    pub(crate) fn start(&self) -> Span {
+    pub fn start(&self) -> Span {
         self.entries.first().map(|entry| entry.key_span).unwrap_or_default()
     }
     /// The value of a key, to be changed; if it is not there, it comes at `span` as `new`.
@@ -244,7 +244,7 @@ impl Table {
         &mut self.entries[place].node
     }
     /// Whether a switch is on that is off by default.
-    pub(crate) fn is_on(&self, key: &str) -> bool {
+    pub fn is_on(&self, key: &str) -> bool {
         self.switch(key) == Some(true)
     }
     /// The value of a key.
@@ -252,11 +252,11 @@ impl Table {
         self.entries.iter().find(|e| e.key == key).map(|e| &e.node)
     }
     /// A text turned into a value; absent if it is not there or not valid.
-    pub(crate) fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, Unfit>) -> Option<T> {
+    pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, Unfit>) -> Option<T> {
         read(self.get(key)?.text()?).ok()
     }
     /// What is read of a key that may be missing. The outer `None`: it has a mistake.
-    pub(crate) fn optional<T>(
+    pub fn optional<T>(
         &self,
         key: &str,
         read: impl FnOnce(&Item) -> Option<T>,
@@ -264,30 +264,30 @@ impl Table {
         self.get(key).map_or(Some(None), |node| read(node).map(Some))
     }
     /// A whole number.
-    pub(crate) fn count(&self, key: &str) -> Option<u64> {
+    pub fn count(&self, key: &str) -> Option<u64> {
         match self.get(key)?.value {
             Toml::Integer(Some(n)) => u64::try_from(n).ok(),
             _ => None,
         }
     }
     /// A switch.
-    pub(crate) fn switch(&self, key: &str) -> Option<bool> {
+    pub fn switch(&self, key: &str) -> Option<bool> {
         match self.get(key)?.value {
             Toml::Switch(on) => Some(on),
             _ => None,
         }
     }
     /// A text.
-    pub(crate) fn text(&self, key: &str) -> Option<&str> {
+    pub fn text(&self, key: &str) -> Option<&str> {
         self.get(key)?.text()
     }
     /// The items of a list, or the one value; nothing if it is not there.
-    pub(crate) fn items(&self, key: &str) -> &[Item] {
+    pub fn items(&self, key: &str) -> &[Item] {
         self.get(key).map_or(&[], Item::items)
     }
 }
 
 /// A node that is not in the file but stands for a part of one that is.
-pub(crate) fn text_node(text: &str, span: Span) -> Item {
+pub fn text_node(text: &str, span: Span) -> Item {
     Item { span, value: Toml::Text(text.to_string()) }
 }

@@ -1,7 +1,7 @@
 //! What chance made of a scenario's story in one run, in terms that a scenario can state without chance.
 
 use super::types::{FaultRef, HostRef, WorkloadRef};
-use crate::base::SimTime;
+use winstorm_base::SimTime;
 
 /// Deeds of one workload that are kept. With more it is the amount that matters, not any one of them.
 const DEEDS_MAX: usize = 2000;
@@ -51,7 +51,7 @@ impl DrawnStory {
     }
 
     /// The deeds that come next are those of this workload.
-    pub(crate) fn turn_to(&mut self, workload: WorkloadRef) {
+    pub fn turn_to(&mut self, workload: WorkloadRef) {
         self.working = workload.index();
         self.deeds.resize_with(self.deeds.len().max(self.working + 1), Vec::new);
     }

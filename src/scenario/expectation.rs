@@ -4,8 +4,8 @@
 
 use super::condition::Condition;
 use super::types::{FaultRef, StepRef};
-use crate::base::{SimDuration, SimTime};
-use crate::measure::Expected;
+use crate::metrics::Expected;
+use winstorm_base::{SimDuration, SimTime};
 
 /// An expectation.
 #[derive(Debug)]

@@ -3,8 +3,8 @@
 
 use super::target::HostTarget;
 use super::types::HostRef;
-use crate::registry::KeyPath;
 use std::any::Any;
+use winstorm_registry::KeyPath;
 
 /// Facts of whatever types.
 #[derive(Default)]
@@ -35,7 +35,12 @@ pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 pub struct LooksUp;
 
 /// The hosts of a workload want these names again and again.
-pub struct NamesWanted(pub Vec<crate::wire::NetbiosName>);
+pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 
 /// What a step changes may need so long to reach everybody.
-pub struct TakesUpTo(pub crate::base::SimDuration);
+pub struct TakesUpTo(pub winstorm_base::SimDuration);
+
+/// Marks a group of hosts that run a server which others know by its address. Set it with
+/// [`WorldPlan::set_part_of_group`](super::WorldPlan::set_part_of_group).
+#[derive(Debug)]
+pub struct NeedsFixedAddress;

@@ -5,8 +5,8 @@ use super::occurrence::{Occurrence, Undo};
 use super::stage::Stage;
 use super::target::HostTarget;
 use super::types::{BundleRef, DurationRange, HostRef};
-use crate::base::{SimDuration, SimTime};
-use crate::sim::{Life, World};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_sim::{Life, World};
 
 /// A fault.
 #[derive(Debug)]
@@ -79,8 +79,8 @@ pub struct Fault {
     /// How long it lasts where the scenario does not say it, if not for the rest of the run.
     pub usual_length: Option<SimDuration>,
     /// Begins an occurrence, and says what its end has to undo.
-    pub(crate) begin: Box<dyn Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync>,
-    pub(crate) in_vain: InVain,
+    pub begin: Box<dyn Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync>,
+    pub in_vain: InVain,
 }
 
 /// Why a fault does nothing to any of the hosts it is about to hit, in words that go behind their names.

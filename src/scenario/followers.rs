@@ -13,10 +13,11 @@ use super::grammar::{Kind, Spec};
 use super::language::SCENARIO;
 use super::lower::{ReadFile, lower, made_label, made_step_label};
 use super::plan::Plan;
-use super::setup::Sort;
+use super::setup::{Setup, Sort};
 use super::vary::{Axis, axes};
-use crate::measure::definition::slug;
-use crate::protocols::setups;
+use crate::grammar::Vocabulary;
+use crate::metrics::definition::slug;
+use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SORTS: [(&str, Sort); 8] = [
@@ -59,6 +60,7 @@ struct Token<'a> {
 
 #[derive(Default)]
 struct Outline<'a> {
+    setups: Vec<&'static dyn Setup>,
     things: Vec<Thing<'a>>,
     places: Vec<Token<'a>>,
     /// The texts of each table without those of the tables in it, and where it stands.
@@ -73,25 +75,26 @@ struct Outline<'a> {
 
 /// Turns a document into a plan, and tells each mistake of it once. Complete only if none was added.
 pub fn plan_of(
+    plugins: &Plugins,
     root: &Table,
     story: Vec<String>,
     out: &mut Mistakes,
     read_file: &ReadFile<'_>,
 ) -> Plan {
     let shapes = out.len();
-    let mut plan = lower(root, story, out, read_file);
-    plan.vary = axes(root, out).iter().map(Axis::plan).collect();
-    drop_followers(root, shapes, out);
+    let mut plan = lower(plugins, root, story, out, read_file);
+    plan.vary = axes(plugins.vocabulary(), root, out).iter().map(Axis::plan).collect();
+    drop_followers(plugins, root, shapes, out);
     plan
 }
 
 /// Takes out the mistakes that follow from others. The first `shapes` are of single keys and values: each of
 /// them is a root.
-fn drop_followers(root: &Table, shapes: usize, out: &mut Mistakes) {
+fn drop_followers(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Mistakes) {
     if out.len() < 2 || out.len() == shapes {
         return;
     }
-    let mut file = Outline::read(root);
+    let mut file = Outline::read(plugins, root);
     // Names that nothing has, with the places where they stand.
     let mut nobodys: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
     let mut unfit = BTreeSet::new();
@@ -124,21 +127,21 @@ fn drop_followers(root: &Table, shapes: usize, out: &mut Mistakes) {
 }
 
 impl<'a> Outline<'a> {
-    fn read(root: &'a Table) -> Outline<'a> {
-        let mut file = Outline::default();
-        for key in SCENARIO.all_keys() {
+    fn read(plugins: &Plugins, root: &'a Table) -> Outline<'a> {
+        let mut file = Outline { setups: plugins.setups().collect(), ..Outline::default() };
+        for key in SCENARIO.all_keys(plugins.vocabulary()) {
             if let Kind::Named(_, Kind::Table(spec)) = key.kind {
-                file.learn(spec);
+                file.learn(plugins, spec);
             }
         }
         for entry in &root.entries {
             // What stands below a misspelt `host` is hosts all the same.
-            let key = match SCENARIO.find(&entry.key) {
+            let key = match SCENARIO.find(plugins.vocabulary(), &entry.key) {
                 Some(key) => Some(key.name),
-                None => meant_key(&entry.key, &SCENARIO),
+                None => meant_key(plugins.vocabulary(), &entry.key, &SCENARIO),
             };
             let sort = SORTS.iter().find(|(name, _)| Some(*name) == key).map(|(_, sort)| *sort);
-            let sort = sort.or_else(|| setups().find_map(|setup| setup.sort_of(key?)));
+            let sort = sort.or_else(|| plugins.setups().find_map(|setup| setup.sort_of(key?)));
             let from = file.things.len();
             match (&entry.node.value, sort) {
                 (Toml::Table(named), Some(sort)) => {
@@ -146,8 +149,9 @@ impl<'a> Outline<'a> {
                 }
                 (Toml::List(items), Some(sort)) => {
                     for node in items {
-                        let names =
-                            node.table().map_or(Vec::new(), |table| labels(&entry.key, table));
+                        let names = node.table().map_or(Vec::new(), |table| {
+                            labels(plugins.vocabulary(), &entry.key, table)
+                        });
                         let (thing, slot) = (file.thing(sort, names, node, None), file.shell(None));
                         file.walk(node, Some(thing), slot);
                     }
@@ -167,12 +171,12 @@ impl<'a> Outline<'a> {
     }
 
     /// Finds the keys of a thing whose own keys are names.
-    fn learn(&mut self, spec: &Spec) {
-        for key in spec.all_keys() {
+    fn learn(&mut self, plugins: &Plugins, spec: &Spec) {
+        for key in spec.all_keys(plugins.vocabulary()) {
             match key.kind {
                 Kind::Named(_, Kind::Table(part)) => {
                     self.with_parts.push(key.name);
-                    self.learn(part);
+                    self.learn(plugins, part);
                 }
                 Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
                     self.with_references.push(key.name)
@@ -279,7 +283,9 @@ impl<'a> Outline<'a> {
         let leans = |text: &&str| self.leans(text, *thing);
         match mistake.basis {
             // What is called so nowhere is a mistake in itself.
-            Basis::Name => return text.is_some_and(|text| names_in(text).iter().any(leans)),
+            Basis::Name => {
+                return text.is_some_and(|text| names_in(&self.setups, text).iter().any(leans));
+            }
             Basis::Scenario if broken(Sort::Host..=Sort::Workload) => return true,
             Basis::Faults if broken(Sort::Happening..=Sort::Happening) => return true,
             Basis::Network if broken(Sort::Subnet..=Sort::Link) => return true,
@@ -315,7 +321,9 @@ impl<'a> Outline<'a> {
             thing.broken || outer.is_some_and(|outer| self.things[outer].broken)
         };
         let mut all = self.things.iter().enumerate();
-        all.any(|(i, thing)| is_broken(thing) && !is_around(i) && thing.is_meant(text))
+        all.any(|(i, thing)| {
+            is_broken(thing) && !is_around(i) && thing.is_meant(&self.setups, text)
+        })
     }
 
     /// Something has a mistake here, and nothing certain can be said of what stands on it.
@@ -333,7 +341,7 @@ impl<'a> Outline<'a> {
         let stands = |other: &Thing<'_>| {
             !other.shaken
                 && (other.sort > root.sort || other.sort == Sort::Part && root.sort == Sort::Part)
-                && other.stands_on.iter().any(|text| root.is_meant(text))
+                && other.stands_on.iter().any(|text| root.is_meant(&self.setups, text))
         };
         let all = self.things.iter().enumerate();
         let found = all.filter(|(i, other)| *i != thing && stands(other)).map(|(i, _)| i);
@@ -348,7 +356,7 @@ impl<'a> Outline<'a> {
 
 impl Thing<'_> {
     /// Whether a text of the file may mean this thing, alone or among others.
-    fn is_meant(&self, text: &str) -> bool {
+    fn is_meant(&self, setups: &[&dyn Setup], text: &str) -> bool {
         let text = text.trim();
         match text {
             "hosts" | "clients" => {
@@ -357,7 +365,7 @@ impl Thing<'_> {
             "heal" => return self.sort == Sort::Happening,
             _ => {}
         }
-        if setups().any(|setup| setup.may_mean(text, self.sort)) {
+        if setups.iter().any(|setup| setup.may_mean(text, self.sort)) {
             return true;
         }
         let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
@@ -372,9 +380,9 @@ impl Thing<'_> {
 }
 
 /// What has to be a name in a text: all of it, or behind a protocol's word for a role only whose role it is.
-fn names_in(text: &str) -> Vec<&str> {
+fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     match text.split_once(" of ") {
-        Some((role, of)) if setups().any(|setup| setup.may_mean(role, Sort::Host)) => {
+        Some((role, of)) if setups.iter().any(|setup| setup.may_mean(role, Sort::Host)) => {
             of.split(" on ").collect()
         }
         _ => vec![text],
@@ -382,8 +390,8 @@ fn names_in(text: &str) -> Vec<&str> {
 }
 
 /// What a fault or step may be called: by its label, even one that is not written as such.
-fn labels(kind: &str, table: &Table) -> Vec<String> {
-    let made = if kind == "step" { made_step_label(table) } else { made_label(table) };
+fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
+    let made = if kind == "step" { made_step_label(table) } else { made_label(vocabulary, table) };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
     let said = table.entries.iter().filter(|entry| is_label(&entry.key));
     said.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()

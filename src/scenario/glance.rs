@@ -3,9 +3,9 @@
 use super::plan::Plan;
 use super::types::HostRef;
 use super::witness::machine_at;
-use crate::base::{SimDuration, SimTime, WallTime};
-use crate::sim::{Host, World};
 use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, WallTime};
+use winstorm_sim::{Host, World};
 
 /// A host in its world.
 #[derive(Copy, Clone)]

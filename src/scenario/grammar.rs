@@ -94,8 +94,56 @@ pub struct Key {
 pub struct Choice {
     /// What they decide: `what breaks`.
     pub decides: &'static str,
-    /// The keys. Those of the story come from the lists of the protocols.
-    pub keys: fn() -> Vec<&'static Key>,
+    /// The kind of keyword whose keys, from all plugins, are alternatives.
+    pub keywords: Option<KeywordKind>,
+    /// Further alternatives, listed after the keywords.
+    pub fixed: &'static [Key],
+}
+
+impl Choice {
+    /// Creates a choice among the keywords of one kind.
+    pub const fn among(decides: &'static str, kind: KeywordKind) -> Choice {
+        Choice { decides, keywords: Some(kind), fixed: &[] }
+    }
+
+    /// Returns all alternatives.
+    pub fn keys(&self, vocabulary: &Vocabulary) -> Vec<&'static Key> {
+        vocabulary.keywords_of(self.keywords).chain(self.fixed).collect()
+    }
+}
+
+/// The kinds of keyword that a plugin can add to the scenario language.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum KeywordKind {
+    /// A key of `[[fault]]`.
+    Fault,
+    /// A key of `[[step]]`.
+    Step,
+    /// A key of `[workload.NAME]`.
+    Workload,
+    /// A key of `[[probe]]`.
+    Probe,
+    /// A key of `[[expect]]`.
+    Condition,
+    /// A key of `[host.NAME]` that installs a service.
+    HostService,
+    /// A key of `[router.NAME]` that installs a service.
+    RouterService,
+}
+
+/// The keys that a list of plugins adds to the fixed tables of the scenario language.
+#[derive(Default)]
+pub struct Vocabulary {
+    pub(crate) keywords: Vec<(KeywordKind, Vec<&'static Key>)>,
+    pub(crate) contributed: Vec<&'static Brought>,
+    pub(crate) synonyms: Vec<OtherWords>,
+}
+
+impl Vocabulary {
+    fn keywords_of(&self, kind: Option<KeywordKind>) -> impl Iterator<Item = &'static Key> {
+        let lists = self.keywords.iter().filter(move |(own, _)| Some(*own) == kind);
+        lists.flat_map(|(_, keys)| keys.iter().copied())
+    }
 }
 
 /// A table: what it is and what it takes.
@@ -108,12 +156,9 @@ pub struct Spec {
     pub more: &'static [Key],
     /// Keys of which exactly one must be there.
     pub choices: &'static [Choice],
-    /// Keys that protocols bring.
-    pub brought: fn() -> Vec<Placed>,
+    /// The kind of keyword whose keys install services in this table, if it describes a host or router.
+    pub services: Option<KeywordKind>,
 }
-
-/// A key, after the name of that behind which messages list it; without one it comes last.
-pub type Placed = (&'static str, &'static Key);
 
 /// Words of other tools that mean the same, in small letters and with underscores, and what they are here:
 /// the first of these keys, or words of a list, that can stand where the word does.
@@ -131,11 +176,14 @@ pub struct Brought {
 
 impl Spec {
     /// Every key, those of choices included.
-    pub fn all_keys(&self) -> impl Iterator<Item = &'static Key> + use<> {
-        let chosen = self.choices.iter().flat_map(|choice| (choice.keys)());
+    pub fn all_keys(&self, vocabulary: &Vocabulary) -> impl Iterator<Item = &'static Key> + use<> {
+        let chosen = self.choices.iter().flat_map(|choice| choice.keys(vocabulary));
         let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();
         let mut end = all.len();
-        for (behind, key) in (self.brought)().into_iter().rev() {
+        let contributed = vocabulary.contributed.iter().filter(|keys| keys.to == self.what);
+        let placed = contributed.flat_map(|it| it.keys.iter().map(|key| (it.behind, key)));
+        let services = vocabulary.keywords_of(self.services).map(|key| ("", key));
+        for (behind, key) in Vec::from_iter(placed.chain(services)).into_iter().rev() {
             let place = all[..end].iter().position(|own| own.name == behind);
             all.insert(place.map_or(end, |place| place + 1), key);
             end += usize::from(place.is_some());
@@ -147,16 +195,20 @@ impl Spec {
         self.keys.iter().chain(self.more).any(|key| key.name == name)
     }
     /// Keys that must be there. Those of an entry that stands for several may be in each of them instead.
-    pub fn required(&self, stands_for_several: bool) -> impl Iterator<Item = &'static Key> + use<> {
-        self.all_keys().filter(move |k| k.required && !stands_for_several)
+    pub fn required(
+        &self,
+        vocabulary: &Vocabulary,
+        stands_for_several: bool,
+    ) -> impl Iterator<Item = &'static Key> + use<> {
+        self.all_keys(vocabulary).filter(move |k| k.required && !stands_for_several)
     }
     /// The key of this name.
-    pub fn find(&self, name: &str) -> Option<&'static Key> {
-        self.all_keys().find(|k| k.name == name)
+    pub fn find(&self, vocabulary: &Vocabulary, name: &str) -> Option<&'static Key> {
+        self.all_keys(vocabulary).find(|k| k.name == name)
     }
-    /// With the keys that protocols bring.
-    pub const fn with(self, brought: fn() -> Vec<Placed>) -> Spec {
-        Spec { brought, ..self }
+    /// Returns this table extended by the service keys of one kind.
+    pub const fn with_services(self, kind: KeywordKind) -> Spec {
+        Spec { services: Some(kind), ..self }
     }
 }
 
@@ -174,7 +226,7 @@ pub const fn data(name: &'static str, doc: &'static str) -> Key {
 }
 /// A table of these keys.
 pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
-    Spec { what, keys, more: &[], choices: &[], brought: Vec::new }
+    Spec { what, keys, more: &[], choices: &[], services: None }
 }
 
 /// The key of the registry that a word is about.

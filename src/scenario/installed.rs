@@ -3,8 +3,8 @@
 use super::facts::Facts;
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
-use crate::sim::World;
-use crate::sim::kernel::Kernel;
+use winstorm_sim::World;
+use winstorm_sim::kernel::Kernel;
 
 /// A service as a scenario installs it.
 pub struct Installed {

@@ -1,6 +1,6 @@
 //! Numbers, shares and times that something is compared with.
 
-use crate::base::{Odds, SimDuration};
+use winstorm_base::{Odds, SimDuration};
 
 /// Between two values, each of them included; open where there is `None`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -2,7 +2,8 @@
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
-use super::document::{self, Span, Table};
+use super::document;
+use super::document::{Span, Table};
 use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
@@ -10,17 +11,14 @@ use super::overrides::{apply_override, vary_override};
 use super::plan::Plan;
 use super::variants::{check_kb, check_small, check_vary};
 use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
-use crate::wire::CodePage;
+use crate::plugins::Plugins;
 use std::cell::RefCell;
-use std::io::Read;
 use std::path::{Path, PathBuf};
+use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
+use winstorm_wire::CodePage;
 
 /// Largest scenario, in bytes: it is a text a person writes.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
-/// Largest file that a scenario names, in bytes: the export of a whole registry has some 30 MB, in UTF-16 the
-/// double.
-pub const NAMED_BYTES_MAX: u64 = 128 << 20;
-
 /// Loads a scenario from its text.
 ///
 /// `path` is what messages call it, `overrides` are `path=value` texts, `read_file` reads files the
@@ -29,17 +27,19 @@ pub const NAMED_BYTES_MAX: u64 = 128 << 20;
 /// # Errors
 /// All mistakes of the file and of the overrides; nothing is half-loaded.
 pub fn load(
+    plugins: &Plugins,
     path: &str,
     text: &str,
     overrides: &[String],
     read_file: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<Plan, Mistakes> {
     let read_bytes = |file: &str| read_file(file).map(String::into_bytes);
-    checked(path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
+    checked(plugins, path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
 }
 
 /// The plan and the document it was made from.
 fn checked(
+    plugins: &Plugins,
     path: &str,
     text: &str,
     overrides: &[String],
@@ -53,25 +53,25 @@ fn checked(
         return Err(mistakes);
     }
     for (n, set) in overrides.iter().enumerate() {
-        apply_override(&mut root, n as u32 + 1, set)
+        apply_override(plugins.vocabulary(), &mut root, n as u32 + 1, set)
             .unwrap_or_else(|mistake| mistakes.add(mistake));
         pin(&mut root, set.split_once('=').map_or("", |(path, _)| path));
     }
     check_options(overrides, varied, &mut mistakes);
     for (n, vary) in varied.iter().enumerate() {
         let n = overrides.len() + n;
-        vary_override(&mut root, n as u32 + 1, vary)
+        vary_override(plugins.vocabulary(), &mut root, n as u32 + 1, vary)
             .unwrap_or_else(|mistake| mistakes.add(mistake));
     }
     // Before the first name is read. The program has one code page, and so has a scenario.
     code_page(&root, &mut mistakes).make_current();
     let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
-    check_table(&root, &SCENARIO, start, &mut mistakes);
-    let mut plan = plan_of(&root, opening_comment(text), &mut mistakes, read_file);
+    check_table(plugins.vocabulary(), &root, &SCENARIO, start, &mut mistakes);
+    let mut plan = plan_of(plugins, &root, opening_comment(text), &mut mistakes, read_file);
     (plan.notes, plan.text) = (mistakes.notes(), text.into());
-    check_vary(&root, plan.hosts.len(), start, &mut mistakes, read_file);
-    check_small(&root, start, &mut mistakes, read_file);
-    check_kb(&root, start, &mut mistakes, read_file);
+    check_vary(plugins, &root, plan.hosts.len(), start, &mut mistakes, read_file);
+    check_small(plugins, &root, start, &mut mistakes, read_file);
+    check_kb(plugins, &root, start, &mut mistakes, read_file);
     if mistakes.is_empty() { Ok((plan, root)) } else { Err(mistakes) }
 }
 
@@ -91,8 +91,8 @@ fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
 ///
 /// # Errors
 /// All mistakes of the file; a file that cannot be read is a mistake too.
-pub fn load_file(path: &Path, overrides: &[String]) -> Result<Plan, Mistakes> {
-    load_sweep(path, overrides, &[]).map(|sweep| sweep.plan)
+pub fn load_file(plugins: &Plugins, path: &Path, overrides: &[String]) -> Result<Plan, Mistakes> {
+    load_sweep(plugins, path, overrides, &[]).map(|sweep| sweep.plan)
 }
 
 /// A scenario with everything that a sweep of it tries.
@@ -115,15 +115,17 @@ pub struct SweepPlan {
 /// # Errors
 /// All mistakes of the file, of what is set and of what varies: every combination has been checked.
 pub fn load_sweep(
+    plugins: &Plugins,
     path: &Path,
     overrides: &[String],
     varied: &[String],
 ) -> Result<SweepPlan, Mistakes> {
-    load_text(path, read_scenario(path)?, overrides, varied)
+    load_text(plugins, path, read_scenario(path)?, overrides, varied)
 }
 
 /// Loads a text as if it stood in the file at `path`.
-pub(crate) fn load_text(
+pub fn load_text(
+    plugins: &Plugins,
     path: &Path,
     text: String,
     overrides: &[String],
@@ -132,7 +134,7 @@ pub(crate) fn load_text(
     let name = path.display().to_string();
     let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
     let files = RefCell::new(vec![path.to_path_buf()]);
-    let (plan, root) = checked(&name, &text, overrides, varied, &|file| {
+    let (plan, root) = checked(plugins, &name, &text, overrides, varied, &|file| {
         let (path, mut files) = (folder.join(file), files.borrow_mut());
         if !files.contains(&path) {
             files.push(path.clone());
@@ -140,7 +142,7 @@ pub(crate) fn load_text(
         read_named(&path)
     })?;
     let plan = Plan { files: files.into_inner(), ..plan };
-    let axes = axes(&root, &mut Mistakes::default());
+    let axes = axes(plugins.vocabulary(), &root, &mut Mistakes::default());
     let combinations = combinations(&axes);
     Ok(SweepPlan { plan, combinations, name, text, base: base(&root), folder, axes })
 }
@@ -158,8 +160,19 @@ impl SweepPlan {
     pub fn combination(&self, index: usize) -> Result<Plan, Mistakes> {
         let mut mistakes = Mistakes::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
-        let plan = match combined(&self.base, &self.axes, &self.combinations[index]) {
-            Ok(root) => plan_of(&root, opening_comment(&self.text), &mut mistakes, &read_file),
+        let plan = match combined(
+            self.plan.plugins().vocabulary(),
+            &self.base,
+            &self.axes,
+            &self.combinations[index],
+        ) {
+            Ok(root) => plan_of(
+                self.plan.plugins(),
+                &root,
+                opening_comment(&self.text),
+                &mut mistakes,
+                &read_file,
+            ),
             Err(mistake) => {
                 mistakes.add(mistake);
                 Plan::default()
@@ -206,20 +219,6 @@ fn read_named(path: &Path) -> Result<Vec<u8>, String> {
         Some(kind) if kind.eq_ignore_ascii_case("reg") && error.contains("more than") => why(error),
         _ => error,
     })
-}
-
-/// A file, a pipe or a device, unless more than so much comes of it.
-pub(crate) fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
-    let meta = std::fs::metadata(path).map_err(|e| e.to_string())?;
-    if meta.len() > bytes_max {
-        return Err(format!("{} bytes, more than {bytes_max}", meta.len()));
-    }
-    // Devices and pipes tell no length, and a file may grow.
-    let (file, mut bytes) = (std::fs::File::open(path), Vec::new());
-    match file.and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes)) {
-        Ok(count) if count as u64 > bytes_max => Err(format!("no end after {bytes_max} bytes")),
-        read => read.map(|_| bytes).map_err(|e| e.to_string()),
-    }
 }
 
 /// The comment a file opens with, which tells its story.

@@ -5,10 +5,10 @@
 
 use super::stage::{Lasting, Stage};
 use super::types::{FaultRef, HostRef};
-use crate::base::{ActorId, SimTime};
-use crate::measure::PacketsHit;
-use crate::net::{Carrier, Rule, RuleEffect, RuleId};
-use crate::sim::World;
+use crate::metrics::PacketsHit;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_sim::World;
+use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
 
 /// A count at the begin and, if it is over, at the end.
 pub type CountSpan = Option<(u64, Option<u64>)>;
@@ -147,7 +147,7 @@ impl Occurrence {
 }
 
 fn how(effect: &RuleEffect) -> &'static str {
-    use crate::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
+    use winstorm_sim::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "stopped",
         RuleEffect::Impair { how, .. } => match how {

@@ -7,17 +7,29 @@ use super::diagnose::Mistake;
 use super::document::{Table, override_value, span_of};
 use super::paths::{set, sides, split_path};
 use super::vary::{apply_vary, choose};
+use crate::grammar::Vocabulary;
 
 /// Applies `path=value`, the n-th override (from 1).
-pub fn apply_override(root: &mut Table, n: u32, text: &str) -> Result<(), Mistake> {
+pub fn apply_override(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    n: u32,
+    text: &str,
+) -> Result<(), Mistake> {
     let whole = span_of(n, 0..text.len());
     let (path, value) = sides(text, whole)?;
     let node = override_value(n, path.len() + 1, value);
-    choose(root, path, value, whole).unwrap_or_else(|| set(root, &split_path(n, path), node))
+    choose(vocabulary, root, path, value, whole)
+        .unwrap_or_else(|| set(vocabulary, root, &split_path(n, path), node))
 }
 
 /// Applies `path=v1,v2` of `--vary`, the n-th override: what the sweep tries instead of what the file says.
-pub fn vary_override(root: &mut Table, n: u32, text: &str) -> Result<(), Mistake> {
+pub fn vary_override(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    n: u32,
+    text: &str,
+) -> Result<(), Mistake> {
     let whole = span_of(n, 0..text.len());
     let parts =
         text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
@@ -35,7 +47,7 @@ pub fn vary_override(root: &mut Table, n: u32, text: &str) -> Result<(), Mistake
         }
         nodes.push(override_value(n, offset, value));
     }
-    apply_vary(root, path, span_of(n, 0..path.len()), nodes)
+    apply_vary(vocabulary, root, path, span_of(n, 0..path.len()), nodes)
 }
 
 /// Where the values of a list are, parted at commas outside quotes and brackets.

@@ -6,7 +6,7 @@ use super::grammar::Kind::*;
 use super::grammar::{Key, key, must};
 use super::lower::Build;
 use super::values;
-use crate::base::{SimDuration, SimTime, Stream};
+use winstorm_base::{SimDuration, SimTime, Stream};
 
 /// The pace of a workload.
 #[derive(Copy, Clone)]

@@ -9,7 +9,9 @@ use super::grammar::{Key, Kind, key};
 use super::limits::{Figure, LimitValue};
 use super::types::Changed;
 use super::values;
-use crate::base::{DurationRange, SimDuration};
+use winstorm_base::{DurationRange, SimDuration, Worded};
+use winstorm_wire::name_calls::AskingProgram;
+use winstorm_wire::name_service::NodeType;
 
 /// The parameters of a profile that a table can set one by one.
 pub struct Parameters<P: 'static> {
@@ -142,53 +144,71 @@ macro_rules! numbers {
 }
 numbers!(u8 u16 u32 u64 usize);
 
-/// A type whose values are written as words.
-pub trait Worded: Copy + PartialEq + 'static {
-    /// The words.
-    const WORDS: &'static [&'static str];
-    /// What each of them stands for.
-    const VALUES: &'static [Self];
-    /// What a key takes that has one.
+/// An enum whose variants a scenario file writes by name. The [`words!`] macro implements this trait.
+pub trait EnumKind: Worded {
+    /// The kind of value that accepts exactly the names of the variants.
     const KIND: Kind = Kind::Word(Self::WORDS);
 }
 
-impl<T: Worded> Setting for T {
+impl EnumKind for AskingProgram {}
+impl EnumKind for NodeType {}
+
+/// Gives the variants of an enum their names in scenario files: `words! { Mode { "lazy" => Lazy } }`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __words {
+    ($type:ident $variants:tt) => {
+        $crate::parameters::enum_names! { $type $variants }
+        impl $crate::parameters::EnumKind for $type {}
+    };
+}
+#[doc(inline)]
+pub use __words as words;
+#[doc(hidden)]
+pub use winstorm_base::enum_names;
+
+impl<T: EnumKind> Setting for T {
     const WRITTEN: Written = Written::Only(T::KIND);
     fn read(node: &Item) -> Option<T> {
         T::WORDS.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
     }
 }
 
-/// Any number of words.
-impl<T: Worded> Setting for Vec<T> {
-    const WRITTEN: Written = Written::Only(Kind::List(&T::KIND));
-    fn read(node: &Item) -> Option<Vec<T>> {
-        node.items().iter().map(T::read).collect()
+/// A type of which a setting can hold a list.
+pub trait ListItem: Sized {
+    /// The kind of value that accepts such a list.
+    const LIST: Kind;
+    /// Reads one item of the list; returns `None` if it is not valid.
+    fn read_item(node: &Item) -> Option<Self>;
+}
+
+impl<T: EnumKind> ListItem for T {
+    const LIST: Kind = Kind::List(&T::KIND);
+    fn read_item(node: &Item) -> Option<T> {
+        T::read(node)
     }
 }
 
-/// The word for a value.
-pub fn word_of<T: Worded>(value: T) -> &'static str {
-    T::VALUES.iter().position(|known| *known == value).map_or("?", |place| T::WORDS[place])
+impl ListItem for u8 {
+    const LIST: Kind = Kind::List(&Kind::Number(1, 255));
+    fn read_item(node: &Item) -> Option<u8> {
+        u8::read(node)
+    }
+}
+
+impl<T: ListItem> Setting for Vec<T> {
+    const WRITTEN: Written = Written::Only(T::LIST);
+    fn read(node: &Item) -> Option<Vec<T>> {
+        node.items().iter().map(T::read_item).collect()
+    }
 }
 
 impl Table {
     /// The value of a key; absent if it is not there or not valid.
-    pub(crate) fn value<T: Setting>(&self, key: &str) -> Option<T> {
+    pub fn value<T: Setting>(&self, key: &str) -> Option<T> {
         T::read(self.get(key)?)
     }
 }
-
-/// Lets an enum be written as words, each of which stands for a variant.
-macro_rules! words {
-    ($type:ident { $($word:literal => $variant:ident),* $(,)? }) => {
-        impl $crate::scenario::parameters::Worded for $type {
-            const WORDS: &'static [&'static str] = &[$($word),*];
-            const VALUES: &'static [$type] = &[$($type::$variant),*];
-        }
-    };
-}
-pub(crate) use words;
 
 words! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
 
@@ -197,13 +217,15 @@ words! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p
 /// A line is `field: Kind, "what it means";`, without the kind where the type has only one. Below `within`
 /// stand keys for parts of a field, `key = |profile| place, Kind, "what it means";`, and below `without` all
 /// fields that have no key of their own, each with the reason.
-macro_rules! parameters {
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __parameters {
     (
         $profile:ident { $( $field:ident $(: $kind:expr)?, $doc:literal; )* }
         $( within { $( $key:ident = |$whole:ident| $place:expr, $part:expr, $meaning:literal; )* } )?
         without { $( $($other:ident)+ : $why:literal; )* }
     ) => {{
-        use $crate::scenario::parameters::{Parameters, put, row};
+        use $crate::parameters::{Parameters, put, row};
         macro_rules! name {
             ($name:ident) => {
                 (stringify!($name), concat!("`", stringify!($name), "` cannot hold all of this kind"))
@@ -223,7 +245,6 @@ macro_rules! parameters {
         }
     }};
 }
-pub(crate) use parameters;
 
 /// Sets all parameters of a profile that a table names. Those that were something else come back.
 pub fn set_parameters<P: Clone + PartialEq>(
@@ -241,6 +262,9 @@ pub fn set_parameters<P: Clone + PartialEq>(
     }
     changed
 }
+
+#[doc(inline)]
+pub use __parameters as parameters;
 
 #[cfg(test)]
 mod tests {

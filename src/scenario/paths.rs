@@ -4,6 +4,7 @@ use super::diagnose::Mistake;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
+use crate::grammar::Vocabulary;
 
 /// A part of a path, and where it stands.
 type PathSegment = (String, Span);
@@ -18,8 +19,14 @@ pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
 ///
 /// # Errors
 /// The path leads nowhere; the document may be half changed then.
-pub fn put(root: &mut Table, path: &str, span: Span, node: Item) -> Result<(), Mistake> {
-    set(root, &path_at(path, span), node)
+pub fn put(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    path: &str,
+    span: Span,
+    node: Item,
+) -> Result<(), Mistake> {
+    set(vocabulary, root, &path_at(path, span), node)
 }
 
 /// Takes out what stands at a path. An entry of a list leaves a gap, so that the numbers of the others stay,
@@ -140,10 +147,15 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
 }
 
 /// Sets the value at a path whose parts are known with their places.
-pub fn set(root: &mut Table, path: &[PathSegment], node: Item) -> Result<(), Mistake> {
+pub fn set(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    path: &[PathSegment],
+    node: Item,
+) -> Result<(), Mistake> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     // Entries that the file names must exist.
-    let top = path.first().and_then(|(key, _)| SCENARIO.find(key));
+    let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
     set_in(root, path, node, if named { 2 } else { 1 })
 }

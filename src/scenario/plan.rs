@@ -13,12 +13,12 @@ use super::swarm::SwarmPlan;
 use super::types::{BundlePlan, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
-use crate::base::{SimDuration, SimTime};
-use crate::measure::Note;
-use crate::wire::CodePage;
+use crate::metrics::Note;
 use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_wire::CodePage;
 
 /// A scenario, fully expanded and checked.
 #[derive(Default, Debug)]

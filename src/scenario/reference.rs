@@ -7,9 +7,8 @@ use super::language::{
     EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
 };
 use super::word::Of;
-use crate::measure::catalogue;
-use crate::measure::definition::slug;
-use crate::protocols::words;
+use crate::metrics::definition::slug;
+use crate::plugins::Plugins;
 
 const HEAD: &str = "# Reference\n\n\
     What scenarios are made of: [faults](#faults), [steps](#steps), [workloads](#workloads), \
@@ -19,8 +18,8 @@ const HEAD: &str = "# Reference\n\n\
     `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite words::`.\n";
 
 /// The reference, as Markdown.
-pub fn reference() -> String {
-    let mut page = ReferencePage { text: HEAD.to_string(), ..ReferencePage::default() };
+pub fn reference(plugins: &Plugins) -> String {
+    let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
     page.part("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
     page.part("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| p.steps);
     let workloads = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
@@ -32,7 +31,7 @@ pub fn reference() -> String {
     let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\
              | measure | unit | what it says |\n|---|---|---|\n";
-    for measure in catalogue::all() {
+    for measure in plugins.catalogue().metrics() {
         let unit = if measure.unit == "1" { "" } else { measure.unit };
         text += &format!("| `{}` | {unit} | {} |\n", measure.shown(), measure.what);
     }
@@ -40,22 +39,26 @@ pub fn reference() -> String {
 }
 
 /// The page so far.
-#[derive(Default)]
-struct ReferencePage {
+struct ReferencePage<'a> {
+    plugins: &'a Plugins,
     text: String,
     /// Tables within the keys that were listed.
     inner: Vec<&'static Spec>,
 }
 
-impl ReferencePage {
+impl ReferencePage<'_> {
     /// All words of one kind, after the keys that stand beside each of them.
     fn part<T>(&mut self, title: &str, entry: &Spec, of: Of<T>) {
         let (name, what) = title.split_once(": ").unwrap_or((title, ""));
         self.text +=
             &format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
-        let is_word = |key: &&Key| words(of).any(|word| word.key.name == key.name);
-        entry.all_keys().filter(|key| !is_word(key)).for_each(|key| self.line(key));
-        for word in words(of) {
+        let plugins = self.plugins;
+        let is_word = |key: &&Key| plugins.keywords(of).any(|word| word.key.name == key.name);
+        entry
+            .all_keys(self.plugins.vocabulary())
+            .filter(|key| !is_word(key))
+            .for_each(|key| self.line(key));
+        for word in plugins.keywords(of) {
             let Key { name, kind, doc, .. } = &word.key;
             self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.story);
             if !matches!(kind, Kind::Table(_)) {
@@ -63,7 +66,7 @@ impl ReferencePage {
             }
             for table in tables_of(kind) {
                 self.text += &format!("\nKeys of {}:\n\n", table.what);
-                table.all_keys().for_each(|key| self.line(key));
+                table.all_keys(self.plugins.vocabulary()).for_each(|key| self.line(key));
             }
         }
     }
@@ -73,8 +76,8 @@ impl ReferencePage {
         let mut within = Vec::new();
         // Entries that belong together have the words of their part, which are there already.
         if key.name != EACH_OF {
-            add_tables(&key.kind, &mut within);
-            add_tables(&key.kind, &mut self.inner);
+            add_tables(self.plugins.vocabulary(), &key.kind, &mut within);
+            add_tables(self.plugins.vocabulary(), &key.kind, &mut self.inner);
         }
         let more = match (&key.kind, within.first()) {
             (Kind::Word(words), _) => format!(" One of: {}.", words.join(", ")),
@@ -89,7 +92,7 @@ impl ReferencePage {
         self.text += "\n## Tables within these\n";
         for table in self.inner.clone() {
             self.text += &format!("\n### Keys of {}\n\n", table.what);
-            table.all_keys().for_each(|key| self.line(key));
+            table.all_keys(self.plugins.vocabulary()).for_each(|key| self.line(key));
         }
         self.text
     }

@@ -2,9 +2,9 @@
 
 use super::document::Item;
 use super::types::HostRef;
-use crate::registry::services::SERVICES;
-use crate::registry::{KeyPath, RegFile, Registry};
 use std::sync::Arc;
+use winstorm_registry::services::SERVICES;
+use winstorm_registry::{KeyPath, RegFile, Registry};
 
 /// A `.reg` text, checked when the scenario was loaded.
 #[derive(Clone, PartialEq, Eq, Debug)]

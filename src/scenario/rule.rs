@@ -3,8 +3,8 @@
 
 use super::plan::Plan;
 use super::types::HostRef;
-use crate::base::SimTime;
-use crate::sim::{Happening, HostId, World};
+use winstorm_base::SimTime;
+use winstorm_sim::{Happening, HostId, World};
 
 /// Rules that one referee judges.
 pub struct RuleBook {

@@ -6,6 +6,8 @@
 
 use super::check::describe;
 use super::language::{EACH_OF, Kind, SCENARIO, Spec};
+use crate::grammar::Vocabulary;
+use crate::plugins::Plugins;
 use serde_json::{Map, Value, json};
 
 /// A number of things with decimals, as durations and sizes begin.
@@ -21,8 +23,8 @@ const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
 /// let schema = winstorm::scenario::schema();
 /// assert!(schema.contains("\"https://json-schema.org/draft/2020-12/schema\""));
 /// ```
-pub fn schema() -> String {
-    let mut tables = SchemaTables::default();
+pub fn schema(plugins: &Plugins) -> String {
+    let mut tables = SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new() };
     let Value::Object(mut root) = tables.table(&SCENARIO) else {
         unreachable!("tables are objects")
     };
@@ -35,12 +37,12 @@ pub fn schema() -> String {
 }
 
 /// Tables written so far, by the name they have under `$defs`.
-#[derive(Default)]
-struct SchemaTables {
+struct SchemaTables<'a> {
+    vocabulary: &'a Vocabulary,
     done: Map<String, Value>,
 }
 
-impl SchemaTables {
+impl SchemaTables<'_> {
     /// A reference to a table, which is written the first time it is met.
     fn reference(&mut self, spec: &Spec) -> Value {
         let name = def_name(spec);
@@ -55,7 +57,7 @@ impl SchemaTables {
 
     fn table(&mut self, spec: &Spec) -> Value {
         let mut properties = Map::new();
-        for key in spec.all_keys() {
+        for key in spec.all_keys(self.vocabulary) {
             let mut value = self.value(&key.kind);
             value["description"] = json!(key.doc);
             properties.insert(key.name.to_string(), value);
@@ -66,10 +68,10 @@ impl SchemaTables {
             "properties": properties,
             "additionalProperties": false,
         });
-        let required: Vec<&str> = spec.required(false).map(|k| k.name).collect();
+        let required: Vec<&str> = spec.required(self.vocabulary, false).map(|k| k.name).collect();
         if !required.is_empty() {
             let required = json!({ "required": required });
-            match spec.find(EACH_OF) {
+            match spec.find(self.vocabulary, EACH_OF) {
                 Some(_) => table["anyOf"] = json!([required, { "required": [EACH_OF] }]),
                 None => table["required"] = required["required"].clone(),
             }
@@ -79,7 +81,7 @@ impl SchemaTables {
             .iter()
             .map(|choice| {
                 let one = |k: &super::language::Key| json!({ "required": [k.name] });
-                json!({ "oneOf": (choice.keys)().into_iter().map(one).collect::<Vec<_>>() })
+                json!({ "oneOf": choice.keys(self.vocabulary).into_iter().map(one).collect::<Vec<_>>() })
             })
             .collect();
         if !choices.is_empty() {
@@ -171,44 +173,4 @@ fn text(kind: &Kind) -> Value {
 fn def_name(spec: &Spec) -> String {
     let words = spec.what.trim_start_matches("an ").trim_start_matches("a ");
     words.to_lowercase().replace(' ', "-")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Every table below a kind.
-    fn tables(kind: &Kind, found: &mut Vec<&'static Spec>) {
-        match kind {
-            Kind::Table(spec) if !found.iter().any(|s| std::ptr::eq(*s, *spec)) => {
-                found.push(spec);
-                spec.all_keys().for_each(|key| tables(&key.kind, found));
-            }
-            Kind::List(kind) | Kind::Named(_, kind) => tables(kind, found),
-            Kind::Either(kinds) => kinds.iter().for_each(|kind| tables(kind, found)),
-            _ => {}
-        }
-    }
-
-    #[test]
-    fn no_two_tables_share_a_name() {
-        let mut found = Vec::new();
-        tables(&Kind::Table(&SCENARIO), &mut found);
-        let mut names: Vec<String> = found.iter().map(|spec| def_name(spec)).collect();
-        names.sort();
-        let count = names.len();
-        names.dedup();
-        assert_eq!(names.len(), count, "two tables have one name in `what`");
-        assert!(count > 30, "only {count} tables found");
-    }
-
-    #[test]
-    fn the_committed_schema_is_current() {
-        let committed = include_str!("../../scenarios/schema.json");
-        assert!(
-            committed == schema(),
-            "scenarios/schema.json is out of date; refresh it with\n\
-             winstorm schema > scenarios/schema.json"
-        );
-    }
 }

@@ -13,12 +13,12 @@ use super::registry_file::Values;
 use super::target::HostTarget;
 use super::types::{GroupRef, HostRef};
 use super::world_plan::WorldPlan;
-use crate::measure::definition::Needs;
-use crate::sim::World;
-use crate::sim::kernel::Kernel;
-use crate::wire::NameError;
+use crate::metrics::definition::Needs;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_sim::World;
+use winstorm_sim::kernel::Kernel;
+use winstorm_wire::NameError;
 
 /// What a protocol sets up. Each method is asked of all protocols, in the order of their list; those that
 /// read and build stand here in the order in which they are called.

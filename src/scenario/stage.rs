@@ -6,11 +6,11 @@ use super::explain::hosts_in_words;
 use super::target::{Choose, HostTarget};
 use super::types::{HostRef, StepRef};
 use super::world_plan::WorldPlan;
-use crate::base::{ActorId, Scheduler, SimTime, Stream, Streams};
-use crate::net::Carrier;
-use crate::sim::kernel::Kernel;
-use crate::sim::{Death, Life, World, kind};
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{ActorId, Scheduler, SimTime, Stream, Streams};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::Carrier;
+use winstorm_sim::{Death, Life, World, kind};
 
 /// What a fault holds of a host that it keeps down: see [`Stage::hold`].
 pub const DOWN: &str = "down";

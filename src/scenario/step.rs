@@ -4,10 +4,10 @@
 use super::facts::Facts;
 use super::stage::Stage;
 use super::types::{BundleRef, HostRef, StepRef};
-use crate::base::SimTime;
-use crate::sim::World;
 use std::any::Any;
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_sim::World;
 
 /// Something an operator or user does.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 //! the end all heal.
 
 use super::types::HostRef;
-use crate::base::{Odds, SimDuration, SimTime, Streams};
+use winstorm_base::{Odds, SimDuration, SimTime, Streams};
 
 /// How the faults of a scenario are thinned out.
 #[derive(Debug)]

@@ -1,9 +1,9 @@
 //! Hosts that something happens to: all of a set, some that chance draws, or whoever owns something then.
 
 use super::types::HostRef;
-use crate::base::Stream;
-use crate::sim::{Host, World};
 use std::sync::Arc;
+use winstorm_base::Stream;
+use winstorm_sim::{Host, World};
 
 /// What a key says that takes them: names, or words for whoever owns something at that moment.
 pub const NODES: &str =
@@ -56,7 +56,7 @@ pub struct HostTarget {
 
 impl HostTarget {
     /// Draws those that do not depend on the moment.
-    pub(crate) fn draw(&self, stream: &mut Stream) -> Vec<HostRef> {
+    pub fn draw(&self, stream: &mut Stream) -> Vec<HostRef> {
         let count = match self.choose {
             Choose::All => return self.hosts.clone(),
             Choose::One => 1,
@@ -73,7 +73,7 @@ impl HostTarget {
     }
 
     /// Whom it stands for now, with those that were drawn.
-    pub(crate) fn now(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
+    pub fn now(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
         match &self.choose {
             Choose::All => self.hosts.clone(),
             Choose::One | Choose::Half | Choose::Count(_) => drawn.to_vec(),
@@ -86,7 +86,7 @@ impl HostTarget {
     /// Whether it is so of each host now. Who owns a group is who has it online: between two owners there is
     /// nobody of whom it could be so, and of one that has taken the group and not yet restored its keys
     /// nothing is said.
-    pub(crate) fn each_now(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
+    pub fn each_now(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
         let is_there = !matches!(&self.choose, Choose::Whoever(who) if !(who.is_settled)(world));
         let hosts = self.now(&self.hosts, world);
         let holds = || !hosts.is_empty() && hosts.iter().all(|host| holds(world.host(host.id())));

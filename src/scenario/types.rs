@@ -2,9 +2,9 @@
 //!
 //! Nothing here knows another part of the scenario language, so that any part may use it.
 
-pub use crate::base::DurationRange;
-use crate::base::index_type;
-use crate::sim::HostId;
+pub use winstorm_base::DurationRange;
+use winstorm_base::index_type;
+use winstorm_sim::HostId;
 
 index_type!(
     /// An index into [`super::WorldPlan::hosts`].

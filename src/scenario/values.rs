@@ -4,9 +4,11 @@
 
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
-use crate::base::{Odds, SimDuration, SimTime};
-use crate::net::Prefix;
 use std::net::Ipv4Addr;
+use winstorm_base::parse::{Parsed, decimal, split_unit, unfit};
+use winstorm_base::{Odds, Prefix, SimDuration, SimTime};
+
+pub use winstorm_base::parse::{Unfit, duration};
 
 /// Whether a text is the number of an article, Q and five or six digits, or stands for one: a section or note
 /// of a specification (`RAIW-3.1.4.3`), or a release that had a failure (`Samba-1.9.17`).
@@ -17,96 +19,6 @@ pub fn is_article(text: &str) -> bool {
     text.strip_prefix('Q').is_some_and(|digits| {
         (5..=6).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit())
     })
-}
-
-/// Why a text is not the value wanted.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Unfit {
-    /// What is wrong, if more than "not that".
-    pub why: String,
-    /// What was probably meant.
-    pub meant: Option<String>,
-}
-
-type Parsed<T> = Result<T, Unfit>;
-
-fn unfit<T>(why: impl Into<String>) -> Parsed<T> {
-    Err(Unfit { why: why.into(), meant: None })
-}
-
-/// The longest duration a scenario may name: 100 years, far below the end of `SimTime`.
-const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
-/// The units of durations, and what people write for them.
-const UNITS: [(&str, u64, &[&str]); 7] = [
-    ("d", 86_400_000_000_000, &["day", "days"]),
-    ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
-    ("min", 60_000_000_000, &["m", "mins", "minute", "minutes"]),
-    ("s", 1_000_000_000, &["sec", "secs", "second", "seconds"]),
-    ("ms", 1_000_000, &["msec"]),
-    ("us", 1_000, &["usec"]),
-    ("ns", 1, &[]),
-];
-
-/// A decimal number as a mantissa and a power of ten to divide by. At most nine decimals.
-fn decimal(text: &str) -> Option<(u128, u128)> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    if whole.is_empty() || whole.len() > 18 || fraction.len() > 9 || !digits(whole) {
-        return None;
-    }
-    if !digits(fraction) || text.ends_with('.') {
-        return None;
-    }
-    let mantissa = format!("{whole}{fraction}").parse::<u128>().ok()?;
-    Some((mantissa, 10u128.pow(fraction.len() as u32)))
-}
-
-fn split_unit(text: &str) -> (&str, &str) {
-    let at = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    (&text[..at], text[at..].trim())
-}
-
-/// `30min`, `1h 5min`, `1h5min`, `1.5s`.
-pub fn duration(text: &str) -> Parsed<SimDuration> {
-    let mut total: u128 = 0;
-    // A unit ends where the next number begins.
-    let mut unit = false;
-    let ends = text
-        .char_indices()
-        .filter(|(_, c)| std::mem::replace(&mut unit, c.is_alphabetic()) && c.is_ascii_digit());
-    let ends: Vec<usize> = ends.map(|(at, _)| at).chain([text.len()]).collect();
-    let begins = std::iter::once(0).chain(ends.iter().copied());
-    let pieces = begins.zip(&ends).map(|(from, &until)| &text[from..until]);
-    let mut parts = pieces.flat_map(str::split_whitespace).peekable();
-    if parts.peek().is_none() {
-        return unfit("it is empty");
-    }
-    while let Some(part) = parts.next() {
-        let (number, mut unit) = split_unit(part);
-        if unit.is_empty() && parts.peek().is_some_and(|p| p.chars().all(char::is_alphabetic)) {
-            unit = parts.next().unwrap_or_default();
-        }
-        let Some((mantissa, scale)) = decimal(number) else {
-            return unfit(format!("`{part}` has no number in front"));
-        };
-        if unit.is_empty() {
-            let meant = (mantissa > 0).then(|| format!("{number}s"));
-            return Err(Unfit { why: format!("`{part}` has no unit"), meant });
-        }
-        let Some(&(_, size, _)) = UNITS.iter().find(|(name, ..)| *name == unit) else {
-            let lower = unit.to_lowercase();
-            let right =
-                UNITS.iter().find(|(.., wrong)| wrong.contains(&&*lower)).map(|unit| unit.0);
-            let wrong = if part.ends_with(unit) { part } else { text };
-            let meant = right.map(|right| text.replace(wrong, &format!("{number}{right}")));
-            return Err(Unfit { why: format!("`{unit}` is no unit of time"), meant });
-        };
-        total += mantissa * u128::from(size) / scale;
-        if total > DURATION_MAX_NS {
-            return unfit("longer than 100 years");
-        }
-    }
-    Ok(SimDuration(total as u64))
 }
 
 /// Shortest time between two of the same: with less a run would hardly get on.

@@ -9,6 +9,7 @@ use super::language::SCENARIO;
 use super::lower::ReadFile;
 use super::paths::{put, sides};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
+use crate::plugins::Plugins;
 use std::cell::OnceCell;
 
 /// A sweep is refused beyond this many values of one file: each of them is checked as a scenario.
@@ -21,20 +22,25 @@ const HOSTS_MANY: usize = 100_000;
 
 /// Checks what `vary` holds, in a file with so many hosts. Mistakes of the file itself are in `out` already.
 pub fn check_vary(
+    plugins: &Plugins,
     root: &Table,
     hosts: usize,
     start: Span,
     out: &mut Mistakes,
     read_file: &ReadFile<'_>,
 ) {
-    let axes = axes(root, &mut out.emptied());
+    let axes = axes(plugins.vocabulary(), root, &mut out.emptied());
     if axes.is_empty() {
         return;
     }
-    let small = small(root, &mut out.emptied()).filter(|_| hosts > HOSTS_MANY);
-    let base =
-        base(&small.and_then(|small| apply(root, &small).ok()).unwrap_or_else(|| root.clone()));
-    let check = Check::of(&base, start, out, read_file);
+    let small =
+        small(plugins.vocabulary(), root, &mut out.emptied()).filter(|_| hosts > HOSTS_MANY);
+    let base = base(
+        &small
+            .and_then(|small| apply(plugins.vocabulary(), root, &small).ok())
+            .unwrap_or_else(|| root.clone()),
+    );
+    let check = Check::of(plugins, &base, start, out, read_file);
     let before = out.len();
     let mut all = axes.iter().flat_map(|axis| &axis.variants);
     all.by_ref().take(VALUES_MAX).for_each(|variant| check.variant(&base, variant, out));
@@ -59,7 +65,7 @@ pub fn check_vary(
             axes.iter().zip(others).map(|(a, &i)| format!("{} {}", a.name, a.variants[i].name));
         let with = format!("together with {}", picks.collect::<Vec<_>>().join(", "));
         let span = axis.variants[*last].span;
-        match combined(&base, &axes, &choice) {
+        match combined(plugins.vocabulary(), &base, &axes, &choice) {
             Ok(changed) => {
                 for mistake in check.new_mistakes(&changed) {
                     out.add(Mistake { span, ..mistake }.note(with.clone()));
@@ -71,9 +77,15 @@ pub fn check_vary(
 }
 
 /// Checks the small size. Mistakes of the file itself are in `out` already.
-pub fn check_small(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadFile<'_>) {
-    let Some(variant) = small(root, out) else { return };
-    Check::of(root, start, out, read_file).variant(root, &variant, out);
+pub fn check_small(
+    plugins: &Plugins,
+    root: &Table,
+    start: Span,
+    out: &mut Mistakes,
+    read_file: &ReadFile<'_>,
+) {
+    let Some(variant) = small(plugins.vocabulary(), root, out) else { return };
+    Check::of(plugins, root, start, out, read_file).variant(root, &variant, out);
 }
 
 /// Checks a reproduced failure: a scenario with two sides, one that has a documented failure and one that has
@@ -82,7 +94,13 @@ pub fn check_small(root: &Table, start: Span, out: &mut Mistakes, read_file: &Re
 /// `cure` and `harm` are overrides, as on the command line. With `cure` the affected side behaves as the
 /// other one, with `harm` the other way round; either must make an expectation of the scenario fail, or the
 /// scenario proves nothing. Here it is checked that they can be applied, and leave it as sound as it was.
-pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadFile<'_>) {
+pub fn check_kb(
+    plugins: &Plugins,
+    root: &Table,
+    start: Span,
+    out: &mut Mistakes,
+    read_file: &ReadFile<'_>,
+) {
     for key in ["cure", "harm"] {
         let Some(list) = root.inner("kb").get(key) else { continue };
         if list.items().is_empty() {
@@ -91,10 +109,16 @@ pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadF
         }
         let mut changed = base(root);
         changed.entries.retain(|entry| entry.key != "kb");
-        let (check, before) = (Check::of(&changed, start, out, read_file), out.len());
+        let (check, before) = (Check::of(plugins, &changed, start, out, read_file), out.len());
         for (text, span) in list.items().iter().filter_map(|item| Some((item.text()?, item.span))) {
             let done = sides(text, span).and_then(|(path, value)| {
-                put(&mut changed, path, span, Item { span, ..override_value(0, 0, value) })
+                put(
+                    plugins.vocabulary(),
+                    &mut changed,
+                    path,
+                    span,
+                    Item { span, ..override_value(0, 0, value) },
+                )
             });
             done.unwrap_or_else(|mistake| out.add(mistake));
         }
@@ -105,6 +129,7 @@ pub fn check_kb(root: &Table, start: Span, out: &mut Mistakes, read_file: &ReadF
 
 /// What is needed to check a changed document.
 struct Check<'a> {
+    plugins: &'a Plugins,
     start: Span,
     root: Table,
     none: Mistakes,
@@ -114,13 +139,28 @@ struct Check<'a> {
 }
 
 impl<'a> Check<'a> {
-    fn of(root: &Table, start: Span, out: &Mistakes, read_file: &'a ReadFile<'a>) -> Check<'a> {
-        Check { start, root: root.clone(), none: out.emptied(), known: OnceCell::new(), read_file }
+    fn of(
+        plugins: &'a Plugins,
+        root: &Table,
+        start: Span,
+        out: &Mistakes,
+        read_file: &'a ReadFile<'a>,
+    ) -> Check<'a> {
+        Check {
+            plugins,
+            start,
+            root: root.clone(),
+            none: out.emptied(),
+            known: OnceCell::new(),
+            read_file,
+        }
     }
 
     /// Tells what is wrong with one variant alone; a path that is none, once for all its values.
     fn variant(&self, root: &Table, variant: &Variant, out: &mut Mistakes) {
-        match apply(root, variant).map(|changed| self.new_mistakes(&changed)) {
+        match apply(self.plugins.vocabulary(), root, variant)
+            .map(|changed| self.new_mistakes(&changed))
+        {
             Ok(all) => all.into_iter().for_each(|mistake| out.add(variant.place(mistake))),
             Err(mistake) => out.add(mistake),
         }
@@ -128,8 +168,8 @@ impl<'a> Check<'a> {
 
     fn mistakes(&self, root: &Table) -> Mistakes {
         let mut found = self.none.emptied();
-        check_table(root, &SCENARIO, self.start, &mut found);
-        plan_of(root, Vec::new(), &mut found, self.read_file);
+        check_table(self.plugins.vocabulary(), root, &SCENARIO, self.start, &mut found);
+        plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
         found
     }
 

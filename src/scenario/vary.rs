@@ -10,7 +10,8 @@ use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write
 use super::language::SCENARIO;
 use super::paths::{put, sweep_out, take};
 use super::types::{VaryPlan, VaryValue};
-use crate::measure::definition::slug;
+use crate::grammar::Vocabulary;
+use crate::metrics::definition::slug;
 use std::collections::BTreeMap;
 
 /// A value longer than this is called by its place in the list.
@@ -59,7 +60,7 @@ impl Axis {
 }
 
 /// Reads the `vary` table; what is wrong with its shape goes to `out`.
-pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
+pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Axis> {
     let Some(node) = root.get("vary") else { return Vec::new() };
     let Some(table) = node.table() else {
         let message = "`vary` is a table of paths with lists of values, and of named alternatives";
@@ -77,7 +78,7 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
                 let all = items.iter().enumerate();
                 all.map(|(i, node)| one_value(name, span, i, node)).collect()
             }
-            Toml::Table(_) if SCENARIO.find(name).is_some() => {
+            Toml::Table(_) if SCENARIO.find(vocabulary, name).is_some() => {
                 let message = format!("`{name}` is a table of the scenario itself");
                 let hint = "put a path in quotes: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
                 out.refuse(span, message, hint);
@@ -88,7 +89,8 @@ pub fn axes(root: &Table, out: &mut Mistakes) -> Vec<Axis> {
                     out.add(Mistake::new(entry.node.span, format!("`{name}` has no alternatives")));
                 }
                 let all = alternatives.entries.iter();
-                all.filter_map(|e| alternative(name, &e.key, e.key_span, &e.node, out)).collect()
+                all.filter_map(|e| alternative(vocabulary, name, &e.key, e.key_span, &e.node, out))
+                    .collect()
             }
             _ => {
                 let message = "a varied value needs a list";
@@ -139,6 +141,7 @@ fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant 
 }
 
 fn alternative(
+    vocabulary: &Vocabulary,
     axis: &str,
     name: &str,
     span: Span,
@@ -169,7 +172,7 @@ fn alternative(
             }
             continue;
         }
-        if entry.node.table().is_some() && SCENARIO.find(&entry.key).is_some() {
+        if entry.node.table().is_some() && SCENARIO.find(vocabulary, &entry.key).is_some() {
             let message = format!("this would replace everything below `{}`", entry.key);
             let hint = "put the path in quotes: \"host.wins-a.profile\" = \"nt40\"";
             out.refuse(entry.key_span, message, hint);
@@ -200,32 +203,32 @@ impl Variant {
 }
 
 /// The document with a variant in its place. A mistake points at the path that is none.
-pub fn apply(root: &Table, variant: &Variant) -> Result<Table, Mistake> {
+pub fn apply(vocabulary: &Vocabulary, root: &Table, variant: &Variant) -> Result<Table, Mistake> {
     let mut changed = root.clone();
     for (path, span) in &variant.removed {
         take(&mut changed, path, *span)?;
     }
     for (path, span, node) in &variant.set {
-        put(&mut changed, path, *span, node.clone())?;
+        put(vocabulary, &mut changed, path, *span, node.clone())?;
     }
     sweep_out(&mut changed);
     Ok(changed)
 }
 
 /// The small size that a scenario names for itself; what is wrong with its shape goes to `out`.
-pub fn small(root: &Table, out: &mut Mistakes) -> Option<Variant> {
+pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
-    let variant = alternative(SMALL, SMALL, entry.key_span, &entry.node, out)?;
+    let variant = alternative(vocabulary, SMALL, SMALL, entry.key_span, &entry.node, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
 /// `--small`: the document in the small size that it names for itself.
-fn choose_small(root: &mut Table, span: Span) -> Result<(), Mistake> {
-    let Some(variant) = small(root, &mut Mistakes::default()) else {
+fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Mistake> {
+    let Some(variant) = small(vocabulary, root, &mut Mistakes::default()) else {
         let mistake = Mistake::new(span, "the scenario names no small size of itself");
         return Err(mistake.hint("give it a table [small] of paths and values"));
     };
-    *root = apply(root, &variant)?;
+    *root = apply(vocabulary, root, &variant)?;
     root.entries.retain(|entry| entry.key != SMALL);
     Ok(())
 }
@@ -233,13 +236,14 @@ fn choose_small(root: &mut Table, span: Span) -> Result<(), Mistake> {
 /// `--set vary.NAME=ALTERNATIVE`: the document as that alternative has it, which no longer varies. `None`
 /// if this is no such override.
 pub fn choose(
+    vocabulary: &Vocabulary,
     root: &mut Table,
     path: &str,
     value: &str,
     span: Span,
 ) -> Option<Result<(), Mistake>> {
     if path == SMALL {
-        return Some(choose_small(root, span));
+        return Some(choose_small(vocabulary, root, span));
     }
     let axis = path.strip_prefix("vary.")?;
     let known = root.get("vary").and_then(Item::table);
@@ -252,11 +256,11 @@ pub fn choose(
     alternatives.table()?;
     // Mistakes of shape are told when the file itself is checked.
     let mut ignored = Mistakes::default();
-    let found = axes(root, &mut ignored).into_iter().find(|a| a.name == axis)?;
+    let found = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));
     };
-    Some(apply(root, variant).map(|changed| {
+    Some(apply(vocabulary, root, variant).map(|changed| {
         *root = changed;
         keep_axes(root, |entry| entry.key != axis);
     }))
@@ -271,13 +275,14 @@ fn no_alternative(axis: &Axis, value: &str, span: Span) -> Mistake {
 /// `--vary path=v1,v2` or `--vary NAME=a,b`: these values instead of those of the file, or of all its
 /// alternatives these.
 pub fn apply_vary(
+    vocabulary: &Vocabulary,
     root: &mut Table,
     name: &str,
     span: Span,
     values: Vec<Item>,
 ) -> Result<(), Mistake> {
     let mut ignored = Mistakes::default();
-    let known = axes(root, &mut ignored).into_iter().find(|a| a.name == name);
+    let known = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == name);
     let mut table = root.inner("vary").clone();
     if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
         let chosen = values.iter().map(|value| {
@@ -366,9 +371,14 @@ pub fn base(root: &Table) -> Table {
 ///
 /// # Errors
 /// A path that is none, which the check of all variants would have found.
-pub fn combined(base: &Table, axes: &[Axis], choice: &[usize]) -> Result<Table, Mistake> {
+pub fn combined(
+    vocabulary: &Vocabulary,
+    base: &Table,
+    axes: &[Axis],
+    choice: &[usize],
+) -> Result<Table, Mistake> {
     let mut variants = axes.iter().zip(choice).map(|(axis, &index)| &axis.variants[index]);
-    variants.try_fold(base.clone(), |changed, variant| apply(&changed, variant))
+    variants.try_fold(base.clone(), |changed, variant| apply(vocabulary, &changed, variant))
 }
 
 /// All combinations, the last axis running fastest; one without choices if nothing varies.

@@ -1,17 +1,17 @@
 //! How a protocol is watched. No machine knows whether its answer was right, or whether another node runs the
 //! same group: a [`Witness`] holds what machines tell against the world, and tells what it finds. A
-//! [`Watcher`](crate::measure::Watcher) makes measures of what both have told, and never sees the world.
+//! [`Watcher`](crate::metrics::Watcher) makes measures of what both have told, and never sees the world.
 
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
-use crate::base::SimTime;
-use crate::measure::lookups::Lookup;
-use crate::measure::{ExpectationResult, IncidentKind};
-use crate::sim::{Happening, What, World};
-use crate::wire::NetbiosName;
-use crate::wire::name_calls::LookupWay;
+use crate::metrics::lookups::Lookup;
+use crate::metrics::{ExpectationResult, IncidentKind};
 use std::any::Any;
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_sim::{Happening, What, World};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::LookupWay;
 
 /// Says what is true, for one protocol. The world that it sees is as the whole event has left it.
 pub trait Witness: Any {
@@ -59,7 +59,7 @@ pub trait Narrator {
     fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying>;
 }
 
-/// Of an [`Incident`](crate::measure::Incident) of a host: its kind, what it says, and what it is about.
+/// Of an [`Incident`](crate::metrics::Incident) of a host: its kind, what it says, and what it is about.
 pub type Saying = (IncidentKind, String, Vec<String>);
 
 /// The end of a look-up.

@@ -14,12 +14,13 @@ use super::setup::Setup;
 use super::step::Step;
 use super::witness::{Narrator, Witness};
 use super::workload::{Probe, Workload};
-use crate::measure::definition::Definition;
-use crate::measure::{Caption, Heading, LaneMarker, PacketWords, Rank, StateTables, Watcher};
-use crate::net::PacketHeader;
-use crate::sim::{LogEntry, What};
+use crate::metrics::catalogue::InvariantGroup;
+use crate::metrics::definition::Definition;
+use crate::metrics::{Caption, Heading, LaneMarker, PacketWords, Rank, StateTables, Watcher};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{LogEntry, What};
 
 /// A word, and what it comes to in a plan.
 pub struct Word<T: 'static> {
@@ -111,14 +112,10 @@ pub struct Watching {
 /// Rules that hold beside the expectations of a file: one that is broken fails the run.
 #[derive(Copy, Clone)]
 pub struct Ruling {
-    /// What sweeps call them.
-    pub title: &'static str,
+    /// The names of the invariants and the metric that counts their violations.
+    pub group: InvariantGroup,
     /// Whether a plan has anything that they are about.
     pub apply_to: fn(&Plan) -> bool,
-    /// Their short names.
-    pub names: &'static [&'static str],
-    /// The measure that counts their breaches.
-    pub breaches: &'static Definition,
 }
 
 impl Watching {

@@ -5,10 +5,10 @@ use super::facts::Facts;
 use super::stage::Stage;
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
-use crate::base::{SimDuration, SimTime, Stream};
-use crate::sim::World;
-use crate::wire::NetbiosName;
 use std::any::Any;
+use winstorm_base::{SimDuration, SimTime, Stream};
+use winstorm_sim::World;
+use winstorm_wire::NetbiosName;
 
 /// Something clients do.
 #[derive(Debug)]

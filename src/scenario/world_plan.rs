@@ -7,14 +7,14 @@
 use super::later::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
-use crate::base::{SimDuration, SimTime};
-use crate::net::{MediumConfig, Prefix, RouterConfig, RouterId, SubnetId, TcpConfig};
-use crate::sim::cpu::CpuConfig;
-use crate::sim::disk::DiskParams;
-use crate::sim::{AdapterSpec, HardwareSpec, ProgramSpec};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration, SimTime};
+use winstorm_sim::cpu::CpuConfig;
+use winstorm_sim::disk::DiskParams;
+use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
+use winstorm_sim::{AdapterSpec, HardwareSpec, ProgramSpec};
 
 /// What there is before anything happens.
 #[derive(Default, Debug)]

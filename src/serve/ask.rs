@@ -9,18 +9,19 @@
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
-use crate::base::SimDuration;
-use crate::measure::figures::so_many;
-use crate::wire::name_service::{
-    DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
-    Rcode, compose,
-};
-use crate::wire::{NetbiosName, ScopeId};
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, ErrorKind};
+use std::io;
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
 use thiserror::Error;
+use winstorm_base::SimDuration;
+use winstorm_base::figures::so_many;
+use winstorm_wire::name_service::{
+    DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
+    Rcode, compose,
+};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The wait that a WACK may ask for, at most. Samba asks for 5 seconds and 4 for every address it must
 /// challenge: 105 for the 25 addresses a record can hold.

@@ -6,8 +6,8 @@
 
 #![expect(clippy::disallowed_types, reason = "the edge where wall time comes in")]
 
-use crate::base::{Now, SimTime, WallTime};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use winstorm_base::{Now, SimTime, WallTime};
 
 /// Differences between the two clocks below this are not followed: a slewed clock would otherwise change
 /// the wall time of every input.

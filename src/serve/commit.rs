@@ -7,14 +7,14 @@
 
 use super::restore::sync_names;
 use super::store_file::{StoreFile, backup_part};
-use crate::base::Outbox;
-use crate::wins::{Backup, StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 use mio::Waker;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, TryRecvError, channel, sync_channel};
 use std::thread::{Builder, JoinHandle};
+use winstorm_base::Outbox;
+use winstorm_netbios::wins::{Backup, StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 
 /// Store operations of one commit, with their bytes.
 pub(super) type CommitBatch = Outbox<WinsOutput>;
@@ -237,9 +237,9 @@ fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wins::{Owner, StoreOptions, VersionId};
     use mio::{Poll, Token};
     use std::net::Ipv4Addr;
+    use winstorm_netbios::wins::{Owner, StoreOptions, VersionId};
 
     #[test]
     fn a_backup_waits_for_the_one_before_it() {

@@ -5,14 +5,16 @@ use super::clock::time_of_day;
 use super::partner::{Pulling, pull};
 use super::restore::sync_names;
 use super::store_file::{StoreFile, beside};
-use crate::base::Outbox;
-use crate::wins::replication::from_wire;
-use crate::wins::{NameRecord, Owner, StoreOp, VERSION_JUMP, VersionId, WinsProfile, WinsStore};
-use crate::wire::replication::{OwnerRecord, ReplicaRecord};
 use redb::StorageBackend;
 use std::fmt::Display;
 use std::fs;
 use std::path::Path;
+use winstorm_base::Outbox;
+use winstorm_netbios::wins::replication::from_wire;
+use winstorm_netbios::wins::{
+    NameRecord, Owner, StoreOp, VERSION_JUMP, VersionId, WinsProfile, WinsStore,
+};
+use winstorm_netbios::wire::replication::{OwnerRecord, ReplicaRecord};
 
 /// Changes between two commits of the store.
 const COMMIT_EVERY: usize = 20_000;

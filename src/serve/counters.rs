@@ -1,6 +1,6 @@
 //! What a live server counts, and the line that shows it.
 
-use crate::wins::{Observation, RequestKind};
+use winstorm_netbios::wins::{Observation, RequestKind};
 
 /// Requests of one kind.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

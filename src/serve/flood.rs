@@ -4,8 +4,8 @@
 //! unused longest, so that a flood from many addresses costs no memory. What falls out of the table starts
 //! again with a full bucket, which lets a little more through, never less.
 
-use crate::base::{SimTime, hash_bytes};
 use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, hash_bytes};
 
 /// Sources remembered: more than a server of this kind has clients in any second.
 const SOURCES_MAX: usize = 4096;
@@ -77,7 +77,7 @@ impl FloodGate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::SimDuration;
+    use winstorm_base::SimDuration;
 
     fn admitted(gate: &mut FloodGate, from: [u8; 4], at: SimTime, count: u32) -> u32 {
         (0..count).filter(|_| gate.admits(from.into(), at)).count() as u32

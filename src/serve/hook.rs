@@ -10,16 +10,16 @@
 //! the server never waits for it. What no longer fits into the queue is counted and lost.
 
 use super::platform::is_executable;
-use crate::base::WallTime;
-use crate::nameserver::Turned;
-use crate::wins::{NameRecord, RecordState};
-use crate::wire::NetbiosName;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
+use winstorm_base::WallTime;
+use winstorm_netbios::nameserver::Turned;
+use winstorm_netbios::wins::{NameRecord, RecordState};
+use winstorm_wire::NetbiosName;
 
 /// Changes that wait for the program.
 const QUEUE_MAX: usize = 4096;
@@ -165,10 +165,10 @@ fn reap(mut child: Child, program: &Path) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wins::{Member, Members, NameKind, Origin, Owner, VersionId};
-    use crate::wire::name_service::NodeType;
-    use crate::wire::{ScopeId, Suffix};
     use std::net::Ipv4Addr;
+    use winstorm_netbios::wins::{Member, Members, NameKind, Origin, Owner, VersionId};
+    use winstorm_wire::name_service::NodeType;
+    use winstorm_wire::{ScopeId, Suffix};
 
     fn record(base: &[u8], state: RecordState) -> NameRecord {
         let mut name = [b' '; 16];

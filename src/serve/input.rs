@@ -6,14 +6,16 @@
 //! Not done: broadcasts, which a server bound to one address does not get.
 
 use super::settings::Settings;
-use crate::base::{Now, SimDuration, Streams};
-use crate::nameserver::{Effects, NameHost};
-use crate::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
-use crate::wins::{LoadedStore, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer};
-use crate::wire::NameError;
-use crate::wire::name_service::NodeType;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
+use winstorm_base::{Now, SimDuration, Streams};
+use winstorm_netbios::nameserver::{Effects, NameHost};
+use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
+use winstorm_netbios::wins::{
+    LoadedStore, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer,
+};
+use winstorm_wire::NameError;
+use winstorm_wire::name_service::NodeType;
 
 /// What can happen to a served host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

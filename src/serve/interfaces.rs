@@ -1,9 +1,9 @@
 //! The subnets that this machine is on.
 
-use crate::net::Prefix;
 use if_addrs::IfAddr;
 use std::io;
 use std::net::Ipv4Addr;
+use winstorm_base::Prefix;
 
 /// Each address of this machine from which one can broadcast, with its subnet.
 pub(super) fn own_subnets() -> io::Result<Vec<(Ipv4Addr, Prefix)>> {

@@ -11,7 +11,7 @@ use super::counters::LiveCounters;
 use super::flood::FloodGate;
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
-use super::log::{self, EventLog, Limited};
+use super::log::{EventLog, Limited};
 use super::opening::{
     Signalled, finish_recording, is_imported, open_store, read_statics, wait_for,
 };
@@ -21,17 +21,18 @@ use super::record::Recorder;
 use super::scrape::MetricsPort;
 use super::settings::Settings;
 use super::streams::StreamTable;
-use super::{metrics, sockets, takeover};
-use crate::base::{Now, SimDuration, SimTime};
-use crate::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
-use crate::wins::{About, VERSION_RESERVE, WinsEvent, WinsServer};
+use super::{log, metrics, sockets, takeover};
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
-use std::io::{self, ErrorKind};
+use std::io;
+use std::io::ErrorKind;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use winstorm_base::{Now, SimDuration, SimTime};
+use winstorm_netbios::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
+use winstorm_netbios::wins::{About, VERSION_RESERVE, WinsEvent, WinsServer};
 
 pub(super) const NAMES: Token = Token(0);
 pub(super) const REPLICATION: Token = Token(1);

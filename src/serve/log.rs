@@ -2,8 +2,6 @@
 //! flood.
 
 use super::counters::LiveCounters;
-use crate::base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
-use crate::wins::{About, WinsEvent, WinsServer, WinsVersion};
 use clap::ValueEnum;
 use std::collections::BTreeMap;
 use tracing::field::display;
@@ -11,6 +9,8 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
+use winstorm_base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
+use winstorm_netbios::wins::{About, WinsEvent, WinsServer, WinsVersion};
 
 /// Lines about one kind of event come at most this often; the next one says how many were left out.
 const EVERY: SimDuration = SimDuration::from_secs(1);

@@ -1,9 +1,9 @@
 //! The counters in the text format of Prometheus, version 0.0.4.
 
 use super::counters::LiveCounters;
-use crate::base::SimTime;
-use crate::wins::WinsServer;
 use std::fmt::Write;
+use winstorm_base::SimTime;
+use winstorm_netbios::wins::WinsServer;
 
 /// The whole page. It costs nothing per record: it is made in the loop that answers clients.
 pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> String {

@@ -6,12 +6,6 @@ use super::platform::SignalWaker;
 use super::record::Recorder;
 use super::restore::{restore, sync_names};
 use super::store_file::{StoreFile, journal_path};
-use crate::scenario::{NAMED_BYTES_MAX, read_bytes};
-use crate::wins::{
-    Core, LmhostsRemark, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
-    imported, lmhosts_remarks, parse_lmhosts,
-};
-use crate::wire::ScopeId;
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Poll, Registry, Token};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -19,6 +13,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
+use winstorm_netbios::wins::{
+    Core, LmhostsRemark, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
+    imported, lmhosts_remarks, parse_lmhosts,
+};
+use winstorm_wire::ScopeId;
 
 /// Lines of a file of static mappings that are said to be left out; more are counted.
 const SKIPS_SHOWN: usize = 20;

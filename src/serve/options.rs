@@ -4,14 +4,14 @@ use super::ask::AskError;
 use super::flood::RATE;
 use super::log::LogFormat;
 use super::settings::Settings;
-use crate::base::SimDuration;
-use crate::scenario::parse_duration;
-use crate::wins::StoreError;
 use clap::Args;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use thiserror::Error;
+use winstorm_base::SimDuration;
+use winstorm_base::parse::parse_duration;
+use winstorm_netbios::wins::StoreError;
 
 /// What a live server needs beside its settings: the other options of `winstorm serve wins`. The help has
 /// each file beside the setting that it belongs to, whose place `display_order` is.

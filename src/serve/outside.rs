@@ -8,16 +8,16 @@ use super::input::{HostInput, feed};
 use super::log::{EventLog, Limited};
 use super::record::Recorder;
 use super::streams::StreamTable;
-use crate::base::{Now, Outbox};
-use crate::nameserver::{Effects, NameHost, Scratch, Turned, is_request};
-use crate::nbt::NbtOutput;
-use crate::wins::{
-    BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
-};
-use crate::wire::NetbiosName;
-use crate::wire::name_service::PORT;
 use mio::net::UdpSocket;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use winstorm_base::{Now, Outbox};
+use winstorm_netbios::nameserver::{Effects, NameHost, Scratch, Turned, is_request};
+use winstorm_netbios::nbt::NbtOutput;
+use winstorm_netbios::wins::{
+    BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
+};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::PORT;
 
 /// What a served host acts on.
 #[derive(Debug)]

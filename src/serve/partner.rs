@@ -8,16 +8,17 @@
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
 use super::ask::{AskError, duration, left_until};
-use crate::base::SimDuration;
-use crate::wire::replication::{
+use socket2::{Domain, Protocol, SockAddr, Socket, Type};
+use std::fmt::Display;
+use std::io;
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Instant;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wire::replication::{
     FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, StopReason, VERSION_MAJOR,
     VERSION_MINOR_W2K,
 };
-use socket2::{Domain, Protocol, SockAddr, Socket, Type};
-use std::fmt::Display;
-use std::io::{self, ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, SocketAddrV4};
-use std::time::Instant;
 
 /// Owners of a map that are taken. A database of Windows held up to 255 until late 4.0 (Q219315), and no
 /// layout of servers that was ever recommended comes near this.

@@ -11,7 +11,8 @@ mod system {
     use mio::{Interest, Registry, Token};
     use signal_hook::consts::{SIGINT, SIGTERM, SIGUSR1};
     use std::fs::{File, Metadata};
-    use std::io::{self, Read};
+    use std::io;
+    use std::io::Read;
     use std::os::unix::fs::{FileExt, MetadataExt};
     use std::path::Path;
     use std::sync::Arc;
@@ -73,7 +74,8 @@ mod system {
 mod system {
     use mio::{Registry, Token};
     use std::fs::{File, Metadata};
-    use std::io::{self, ErrorKind};
+    use std::io;
+    use std::io::ErrorKind;
     use std::os::windows::fs::FileExt;
     use std::path::Path;
     use std::sync::Arc;

@@ -23,13 +23,14 @@ pub use reading::{Recording, RecordingEntry};
 use super::input::HostInput;
 use super::settings::Settings;
 use super::store_file::{StoreFile, digest_of};
-use crate::base::{Digest, Now, SimTime};
-use crate::wins::{StoreError, WinsConfig};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use thiserror::Error;
+use winstorm_base::{Digest, Now, SimTime};
+use winstorm_netbios::wins::{StoreError, WinsConfig};
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
 /// The format written; others are refused.

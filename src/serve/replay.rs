@@ -8,16 +8,16 @@ use super::input::{HostInput, feed, served_host};
 use super::record::{End, Recording, RecordingEntry, RecordingError, config_digest, kind};
 use super::store_file::digest_of;
 use super::tap::ReplayTap;
-use crate::base::{Outbox, SimTime};
-use crate::nameserver::{Effects, Scratch, Turned};
-use crate::nbt::NbtOutput;
-use crate::traffic::Captured;
-use crate::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
 use redb::StorageBackend;
-use std::fmt;
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::{fmt, io};
+use winstorm_base::{Outbox, SimTime};
+use winstorm_netbios::nameserver::{Effects, Scratch, Turned};
+use winstorm_netbios::nbt::NbtOutput;
+use winstorm_netbios::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
+use winstorm_wire::Captured;
 
 /// What a replay came to.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,10 +2,10 @@
 
 use super::platform::sync_folder;
 use super::store_file::{StoreFile, beside, folder_of, journal_path};
-use crate::wins::{self, StoreError, StoreOptions};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
+use winstorm_netbios::wins;
+use winstorm_netbios::wins::{StoreError, StoreOptions};
 
 /// Puts a database made of the backup where the damaged one is, with everything newer that is intact in the
 /// damaged one and its journal: what was answered since the backup is there. Returns how many records it

@@ -4,7 +4,8 @@ use super::options::ServeError;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::collections::VecDeque;
-use std::io::{self, ErrorKind, Read, Write};
+use std::io;
+use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 
 /// Open connections; a new one pushes out the oldest, so that silent ones lock nobody out.

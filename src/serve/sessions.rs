@@ -2,9 +2,9 @@
 
 use super::input::HostInput;
 use super::streams::StreamTable;
-use crate::base::SimTime;
-use crate::browser::fetch::SessionEvent;
 use mio::Token;
+use winstorm_base::SimTime;
+use winstorm_browser::fetch::SessionEvent;
 
 /// Reads of one stream at a time. A peer that has 4 MB ready without waiting for an answer is dropped.
 const READS_MAX: usize = 64;

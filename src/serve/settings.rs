@@ -4,17 +4,18 @@
 //! live loop are not. A recording carries the settings as JSON, and a replay builds the same machines from
 //! them.
 
-use crate::base::SimDuration;
-use crate::scenario::parse_duration;
-use crate::wins::{
-    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
-    UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_a_host,
-};
-use crate::wire::{CodePage, NetbiosName, Suffix, name_service, replication};
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_base::parse::parse_duration;
+use winstorm_netbios::wins::{
+    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
+    UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_a_host,
+};
+use winstorm_netbios::wire::replication;
+use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
 
 /// How one server shall behave: options of `winstorm serve wins`. A recording has durations in nanoseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
@@ -272,8 +273,8 @@ mod tests {
 
     impl Settings {
         /// A server of this address with everything as the command line has it unless told otherwise.
-        pub(in crate::serve) fn new(listen: Ipv4Addr, name: &str) -> Settings {
-            let command = crate::serve::LiveOptions::augment_args(clap::Command::new("wins"));
+        pub(crate) fn new(listen: Ipv4Addr, name: &str) -> Settings {
+            let command = crate::LiveOptions::augment_args(clap::Command::new("wins"));
             let given = command.get_matches_from(["wins", "--store", "db", "--name", name]);
             let usual = clap::FromArgMatches::from_arg_matches(&given).expect("defaults");
             Settings { listen, backup_every_ns: None, ..usual }

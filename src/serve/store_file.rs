@@ -2,14 +2,14 @@
 //! ruin it.
 
 use super::platform::{EMPTY_FILE, read_exact_at, write_all_at};
-use crate::base::Digest;
-use crate::wins::StoreError;
 use redb::StorageBackend;
 use std::ffi::OsString;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use winstorm_base::Digest;
+use winstorm_netbios::wins::StoreError;
 
 /// Read at a time when the whole file is read.
 const CHUNK_BYTES: usize = 1 << 16;

@@ -7,13 +7,14 @@
 
 use super::input::HostInput;
 use super::sockets;
-use crate::base::{SimDuration, SimTime};
-use crate::wins::StreamId;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind, Read, Write};
+use std::io;
+use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::wins::StreamId;
 
 /// Streams at a time; the server itself keeps fewer associations.
 pub(super) const STREAMS_MAX: usize = 320;

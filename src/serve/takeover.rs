@@ -9,19 +9,20 @@ use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};
 use super::partner::{Pulling, RECORDS_MAX, pull};
-use super::scrape;
 use super::settings::Settings;
-use super::sockets;
 use super::store_file::{StoreFile, journal_path};
-use crate::base::SimDuration;
-use crate::wins::replication::{as_own, from_wire};
-use crate::wins::{NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify};
+use super::{scrape, sockets};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::replication::{as_own, from_wire};
+use winstorm_netbios::wins::{
+    NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
+};
 
 /// Between two looks whether the address has come.
 const LOOK_INTERVAL: SimDuration = SimDuration::from_secs(1);

@@ -1,12 +1,12 @@
 //! A replayed server's traffic as a capture at its network card would have it, on the standard ports.
 
 use super::input::HostInput;
-use crate::base::WallTime;
-use crate::traffic::Captured;
-use crate::wins::StreamId;
-use crate::wire::{name_service, replication};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::WallTime;
+use winstorm_netbios::wins::StreamId;
+use winstorm_netbios::wire::replication;
+use winstorm_wire::{Captured, name_service};
 
 /// Recordings do not keep the ports of partners: each stream gets one from here on.
 const PEER_PORTS: u16 = 0x8000;

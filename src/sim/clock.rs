@@ -3,7 +3,7 @@
 //! Skew reaches only what reads the clock ([`WallTime`] stamps); intervals between retries are counted
 //! in monotonic ticks, as NetBT and WINS do.
 
-use crate::base::{SimTime, WallTime};
+use winstorm_base::{SimTime, WallTime};
 
 /// One billion: drift is given in nanoseconds gained per second.
 const NANOS_PER_SEC: i128 = 1_000_000_000;
@@ -67,7 +67,7 @@ impl Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::SimDuration;
+    use winstorm_base::SimDuration;
 
     #[test]
     fn jumps_and_drift_add_up() {

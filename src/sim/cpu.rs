@@ -6,9 +6,9 @@
 //! its queue full is dropped silently, as WINS does above 25,000 waiting registrations (Q154410), and the
 //! client's retry comes 1.5 s later.
 
-pub use crate::base::CpuWork;
-use crate::base::SimDuration;
 use std::collections::VecDeque;
+pub use winstorm_base::CpuWork;
+use winstorm_base::SimDuration;
 
 /// Service times and limits.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

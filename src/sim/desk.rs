@@ -10,11 +10,11 @@ use super::ports::{Ear, Topic};
 use super::service::{Heard, HostNotice, ServicePlace};
 use super::system::SystemPart;
 use super::world::{PendingNews, World};
-use crate::base::{Now, Scheduler, SimTime, Streams};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
-use crate::registry::Registry;
 use std::any::Any;
 use std::net::Ipv4Addr;
+use winstorm_base::{Now, Scheduler, SimTime, Streams};
+use winstorm_registry::Registry;
 
 /// A place at which a host is on the network: adapter, subnet and address.
 pub type Adapter = (InterfaceId, SubnetId, Ipv4Addr);

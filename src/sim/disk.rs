@@ -20,11 +20,10 @@
 //!
 //! Not modelled: seeks, head scheduling, bad sectors, and damage to what was durable.
 
-use crate::base::{SimDuration, SimTime, Stream};
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::{fmt, io};
+use winstorm_base::{SimDuration, SimTime, Stream};
 
 mod image;
 mod lease;

@@ -1,8 +1,8 @@
 //! Tests of the disk: what is durable when, what each fault leaves, and what operations cost.
 
 use super::*;
-use crate::base::Streams;
 use redb::StorageBackend;
+use winstorm_base::Streams;
 
 const T: fn(u64) -> SimTime = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
 

@@ -3,11 +3,11 @@
 
 use super::host::{Death, HostId};
 use super::shared::Violation;
-use crate::base::SimTime;
-use crate::wire::NetbiosName;
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_wire::NetbiosName;
 
 /// Something that happened to a host.
 #[derive(Copy, Clone, Debug)]

@@ -2,8 +2,8 @@
 
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
-use crate::base::{RestingStream, TimerId};
 use crate::net::{PacketHandle, TcpConfig};
+use winstorm_base::{RestingStream, TimerId};
 
 /// The parts of a server.
 #[derive(Copy, Clone, Debug)]

@@ -9,10 +9,10 @@ use super::hardware::Hardware;
 use super::service::Service;
 use super::sockets::StreamSockets;
 use super::system::SystemPart;
-use crate::base::{Machine, SimTime, TimerId, WallTime};
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
+use winstorm_base::{Machine, SimTime, TimerId, WallTime};
 
 /// Datagrams a paused host's sockets hold; more are dropped, as a full socket buffer does.
 pub const PARKED_MAX: usize = 512;

@@ -12,7 +12,7 @@
 
 use super::queue::{Merged, Queue, QueueMemory};
 use super::trace::{Dispatched, Observer};
-use crate::base::{
+use winstorm_base::{
     ActorId, ChannelId, Digest, Event, EventId, Scheduler, SimDuration, SimTime, TimerId, prefetch,
     reserve_in_large_pages,
 };
@@ -26,7 +26,7 @@ pub trait Actors<K = Kernel> {
     fn dispatch(&mut self, event: Event, kernel: &mut K);
 
     /// A hint that this event will be dispatched soon, unless something comes in between: ask for its
-    /// target's state ([`crate::base::prefetch`]), so that several misses of the cache overlap. Must have
+    /// target's state ([`winstorm_base::prefetch`]), so that several misses of the cache overlap. Must have
     /// no effect; not called for every event.
     fn prefetch(&self, upcoming: &Event) {
         let _ = upcoming;
@@ -205,13 +205,13 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
 
     /// The store, for tests of its inner life.
     #[cfg(test)]
-    pub(crate) fn queue(&self) -> &Q {
+    pub fn queue(&self) -> &Q {
         &self.queue
     }
 
     /// Leaves one sequence in an actor's lane.
     #[cfg(test)]
-    pub(crate) fn exhaust_lane(&mut self, actor: ActorId) {
+    pub fn exhaust_lane(&mut self, actor: ActorId) {
         self.lanes[actor.0 as usize].next = EventId::new(actor, (1 << 40) - 2);
     }
 

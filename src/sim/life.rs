@@ -11,9 +11,9 @@ use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::shared::SharedBus;
 use super::world::World;
-use crate::base::{DurationRange, Scheduler, SimDuration, SimTime};
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime};
 
 /// Life and death.
 impl World {

@@ -4,9 +4,9 @@
 //! the protocol that owns the port, and a service says which topics it listens for. To everybody else it is a
 //! packet that they drop, and nobody is woken to drop it.
 
-use crate::base::NameNumbers;
 use crate::net::SubnetId;
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::NameNumbers;
 
 /// What a broadcast is about: a NetBIOS name, the address of an adapter; the same for all where a protocol
 /// makes no difference.

@@ -8,8 +8,8 @@ use super::service::HostNotice;
 use super::system::{Program, ProgramState, SystemPart};
 use super::waiting::{ProgramStep, Waiting};
 use super::world::World;
-use crate::base::{ActorId, Scheduler, SimDuration, Stream};
-use crate::registry::{KeyPath, Value};
+use winstorm_base::{ActorId, Scheduler, SimDuration, Stream};
+use winstorm_registry::{KeyPath, Value};
 
 /// Program `p` of host `h`, with the world that it acts in.
 pub(super) struct ProgramAtWork<'a> {

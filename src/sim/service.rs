@@ -8,16 +8,16 @@ use super::Desk;
 use super::cpu::CpuWork;
 use super::disk::DiskLease;
 use super::host::{Death, Host};
-use crate::base::SimTime;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
-use crate::registry::{KeyPath, Value};
-use crate::wire::name_calls::{NameCall, NameReply};
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, ScopeId};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_registry::{KeyPath, Value};
+use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// A program of a host that hears the network.
 pub trait Service: Any + Debug {

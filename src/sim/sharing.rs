@@ -13,9 +13,9 @@ use super::shared::{
     Signature, Violation,
 };
 use super::world::World;
-use crate::base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
+use winstorm_base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
 
 /// What a program writes into a file at once: a sector.
 const RECORD: usize = 512;

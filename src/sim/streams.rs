@@ -5,9 +5,9 @@ use super::host::HostId;
 use super::kernel::Kernel;
 use super::sockets::StreamSockets;
 use super::world::{PendingNews, World};
-use crate::base::{Outbox, Scheduler, SimTime};
 use crate::net::{StreamOutput, TcpConfig, TcpStreamId};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Outbox, Scheduler, SimTime};
 
 impl Desk<'_> {
     /// Takes streams to this port from now on.

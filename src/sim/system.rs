@@ -8,12 +8,12 @@
 use super::disk::{Disk, DiskParams, LazyContent};
 use super::shared::{Flush, Initiator};
 use super::waiting::WaitingList;
-use crate::base::{Odds, RestingStream, SimDuration, SimTime};
 use crate::net::{InterfaceId, SubnetId};
-use crate::registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, is_name};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Odds, RestingStream, SimDuration, SimTime};
+use winstorm_registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, is_name};
 
 /// The folder of the hives' files.
 const HIVE_FOLDER: &str = "config/";
@@ -294,7 +294,7 @@ impl StoredRegistry {
         }
     }
 
-    fn write(&mut self, id: crate::registry::HiveId) -> Option<()> {
+    fn write(&mut self, id: winstorm_registry::HiveId) -> Option<()> {
         let name = self.registry.mount_point(id).ok()?.as_str().to_owned();
         if !self.names.contains(&name) {
             return None;

@@ -5,9 +5,9 @@ use super::host::{Death, HostId, Life};
 use super::kernel::Kernel;
 use super::system::{SystemPart, SystemSpec};
 use super::world::World;
-use crate::base::{ActorId, Scheduler, SimTime};
 use crate::net::TopologyError;
-use crate::registry::{KeyPath, Registry};
+use winstorm_base::{ActorId, Scheduler, SimTime};
+use winstorm_registry::{KeyPath, Registry};
 
 /// Building and looking.
 impl World {

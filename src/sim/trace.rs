@@ -5,7 +5,7 @@
 //! dispatch on the lane's actor whose range holds the sequence. Ids outside every range were scheduled
 //! from outside the loop.
 
-use crate::base::{Event, EventId};
+use winstorm_base::{Event, EventId};
 
 /// One dispatched event, as an observer sees it after the fact.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -14,10 +14,6 @@ use super::kind;
 use super::ports::{Ports, ReadTopic};
 use super::service::{Heard, HostNotice, Service};
 use super::sharing::JoinedBus;
-use crate::base::{
-    ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams, prefetch,
-    reserve_in_large_pages,
-};
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
     StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
@@ -25,6 +21,10 @@ use crate::net::{
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
+use winstorm_base::{
+    ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams, prefetch,
+    reserve_in_large_pages,
+};
 
 /// Who tells a notice that is no service in a slot.
 const OUTSIDE: usize = usize::MAX;

@@ -184,7 +184,7 @@ impl ScopeId {
 }
 
 /// First-level encoding of names in packets (RFC 1001 14.1, RFC 1002 4.1).
-pub(super) mod first_level {
+pub mod first_level {
     use super::{NetbiosName, ScopeId};
 
     /// The encoded name without scope: length byte, 32 letters, root.
@@ -198,7 +198,7 @@ pub(super) mod first_level {
 
     /// Appends the encoded name.
     #[inline(always)]
-    pub(in crate::wire) fn encode(name: &NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
+    pub fn encode(name: &NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
         let mut pairs = [[0; 2]; 16];
         for (i, pair) in pairs.iter_mut().enumerate() {
             let byte = u16::from(name.0[i]);
@@ -223,7 +223,7 @@ pub(super) mod first_level {
     }
 
     /// Why a name could not be read.
-    pub(in crate::wire) enum Flaw {
+    pub enum Flaw {
         /// The bytes end inside it.
         Short,
         /// No name: see `DecodeError::BadName`.
@@ -234,7 +234,7 @@ pub(super) mod first_level {
 
     /// Reads a name at the start of `bytes`: the name, its scope and its encoded length.
     #[inline(always)]
-    pub(in crate::wire) fn decode(bytes: &[u8]) -> Result<(NetbiosName, ScopeId, usize), Flaw> {
+    pub fn decode(bytes: &[u8]) -> Result<(NetbiosName, ScopeId, usize), Flaw> {
         let Some(plain) = bytes.first_chunk::<PLAIN_LEN>().filter(|p| p[0] == LETTERS as u8) else {
             return Err(flaw_of_start(bytes));
         };

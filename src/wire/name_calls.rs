@@ -7,6 +7,7 @@
 use super::name_service::{NodeStatusName, NodeType};
 use super::{NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
+use winstorm_base::enum_names;
 
 /// What a service asks.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -235,3 +236,18 @@ impl LookupWay {
         }
     }
 }
+
+/// What kind of program looks for a name.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum AskingProgram {
+    /// One that calls `getaddrinfo` or `gethostbyname`: ping, a database client.
+    Sockets,
+    /// File and printer sharing.
+    Smb,
+    /// One that wants a controller of its host's domain.
+    Locator,
+    /// One that speaks NetBIOS itself.
+    Netbios,
+}
+
+enum_names! { AskingProgram { "smb" => Smb, "sockets" => Sockets, "locator" => Locator, "netbios" => Netbios } }

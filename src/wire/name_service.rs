@@ -12,14 +12,15 @@ mod codec;
 pub mod compose;
 mod node_status;
 
-#[cfg(test)]
-pub(crate) use codec::DECODED;
+#[cfg(feature = "count-decodes")]
+pub use codec::DECODED;
 pub use codec::{peek, peek_is_of_member, peek_name};
 pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};
 
 use super::name::{NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
 use thiserror::Error;
+use winstorm_base::enum_names;
 
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
@@ -423,3 +424,5 @@ impl NamePacket<'_> {
         self.flags.opcode()
     }
 }
+
+enum_names! { NodeType { "H" => H, "B" => B, "P" => P, "M" => M } }

@@ -12,7 +12,8 @@
 
 use super::code_page::CodePage;
 use super::name::{NameError, NetbiosName, ScopeId, Suffix};
-use std::fmt::{self, Write};
+use std::fmt;
+use std::fmt::Write;
 use std::str::FromStr;
 
 /// A name that somebody wrote, with or without a suffix.

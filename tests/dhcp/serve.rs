@@ -1,4 +1,4 @@
-//! The DHCP server of `winstorm::dhcp` on a real socket and a real disk, for `tests/dhcp/clients.sh`.
+//! The DHCP server of `winstorm_dhcp` on a real socket and a real disk, for `tests/dhcp/clients.sh`.
 //!
 //! ```text
 //! dhcp-server INTERFACE ADDRESS LEASE-FILE LEASE-SECONDS PINGS
@@ -11,14 +11,15 @@
 use socket2::{Domain, Protocol, Socket, Type};
 use std::collections::VecDeque;
 use std::error::Error;
-use std::fs::{self, File, OpenOptions};
+use std::fs;
+use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
-use winstorm::dhcp::{
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
+use winstorm_dhcp::{
     AddressRange, CLIENT_PORT, Destination, DhcpConfig, DhcpProfile, DhcpServer, LeaseFile,
     OptionCode, Options, SERVER_PORT, ScopeConfig, ScopeSubnet, ServerInput, ServerOutput,
 };

@@ -8,9 +8,9 @@ use hickory_proto::rr::{Name, RData, Record, RecordType};
 use pcap_file::pcap::{PcapPacket, PcapWriter};
 use std::net::Ipv4Addr;
 use std::time::Duration;
-use winstorm::wire::ScopeId;
-use winstorm::wire::name_service::compose::{self, Claim, Responder};
-use winstorm::wire::name_service::{Flags, NbEntry, NbFlags, NodeType, Rcode};
+use winstorm_wire::ScopeId;
+use winstorm_wire::name_service::compose::{Claim, Responder};
+use winstorm_wire::name_service::{Flags, NbEntry, NbFlags, NodeType, Rcode, compose};
 
 pub const WINS: u8 = 1;
 pub const DNS: u8 = 2;

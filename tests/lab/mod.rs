@@ -6,10 +6,10 @@ pub mod digests;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm::explore::{self, RunOptions, TraceLine};
-use winstorm::measure::definition::Definition;
-use winstorm::measure::{RunResult, Verdict, catalogue};
-use winstorm::scenario::{Plan, load};
+use winstorm_explore::{RunOptions, TraceLine};
+use winstorm_scenario::metrics::definition::Definition;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, load};
 
 /// A shipped scenario that must be refused: `scenario_files.rs` looks at how.
 pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
@@ -109,7 +109,7 @@ pub fn plan(text: &str) -> Arc<Plan> {
         "lmhosts" => Ok(LMHOSTS.to_string()),
         other => Err(format!("no file {other} in the laboratory")),
     };
-    let plan = load("laboratory", text, &[], &read);
+    let plan = load(&winstorm::plugins(), "laboratory", text, &[], &read);
     Arc::new(plan.unwrap_or_else(|mistakes| panic!("\n{text}\n{mistakes}\n")))
 }
 
@@ -121,7 +121,7 @@ pub fn run(text: &str) -> RunResult {
 /// Runs a scenario text with this seed.
 pub fn run_seed(text: &str, seed: u64) -> RunResult {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    explore::run("laboratory", &plan(text), options).expect("a world")
+    winstorm_explore::run("laboratory", &plan(text), options).expect("a world")
 }
 
 /// One dispatched event in words.
@@ -140,14 +140,14 @@ pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
     let mut seen = Vec::new();
     let mut keep = |line: &TraceLine<'_>| {
         let event = line.dispatched.event;
-        let (kind, _) = winstorm::sim::kind::kind_of(event.payload);
+        let (kind, _) = winstorm_sim::kind::kind_of(event.payload);
         if kinds.contains(&kind) {
             seen.push(Seen { at: event.time.as_secs_f64(), on: line.target.to_string(), kind });
         }
     };
     let options =
         RunOptions { seed: Some(seed), tracers: vec![&mut keep], ..RunOptions::default() };
-    explore::run("laboratory", &plan(text), options).expect("a world");
+    winstorm_explore::run("laboratory", &plan(text), options).expect("a world");
     seen
 }
 
@@ -169,7 +169,7 @@ pub fn count(result: &RunResult, name: &str) -> u64 {
 
 /// What a name stands for, which must be a measure.
 fn definition(name: &str) -> &'static Definition {
-    catalogue::find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
+    winstorm::plugins().catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
 }
 
 /// The verdict on an expectation.

@@ -3,23 +3,24 @@
 //! memory.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Event, Scheduler, SimDuration, SimTime, Streams};
-use winstorm::nameserver::WinsInstall;
-use winstorm::nameserver::world::install_names;
-use winstorm::net::{
-    InterfaceId, MediumConfig, Network, PacketHeader, Prefix, RouterConfig, TcpConfig,
-};
-use winstorm::sim::cpu::CpuConfig;
-use winstorm::sim::disk::DiskParams;
-use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::{HardwareSpec, HostId, HostSpec, World, kind};
-use winstorm::wins::world::WinsNews;
-use winstorm::wins::{
+use winstorm_base::{Event, Prefix, Scheduler, SimDuration, SimTime, Streams};
+use winstorm_netbios::nameserver::WinsInstall;
+use winstorm_netbios::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
+use winstorm_netbios::nameserver::model::install_names;
+use winstorm_netbios::wins::model::WinsNews;
+use winstorm_netbios::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
 };
-use winstorm::wire::name_service::compose::{self, Claim};
-use winstorm::wire::name_service::{NbFlags, NodeType, PORT};
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_sim::cpu::CpuConfig;
+use winstorm_sim::disk::DiskParams;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{
+    InterfaceId, MediumConfig, Network, PacketHeader, RouterConfig, TcpConfig,
+};
+use winstorm_sim::{HardwareSpec, HostId, HostSpec, World, kernel, kind};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const SERVER: HostId = HostId(0);
 const CLIENTS: HostId = HostId(1);
@@ -90,7 +91,7 @@ pub fn name_of(n: u32) -> NetbiosName {
 
 /// The name of group number n.
 pub fn group_of(n: u32) -> NetbiosName {
-    name_of(n).with_suffix(winstorm::wire::Suffix::DOMAIN_CONTROLLERS)
+    name_of(n).with_suffix(winstorm_wire::Suffix::DOMAIN_CONTROLLERS)
 }
 
 /// Appends request number n.
@@ -155,7 +156,7 @@ impl Rig {
             self.next += 1;
         }
         let at = kernel.now() + PAUSE;
-        kernel.schedule(at, winstorm::base::ActorId(CLIENTS.0), kind::BOOT);
+        kernel.schedule(at, winstorm_base::ActorId(CLIENTS.0), kind::BOOT);
     }
 
     /// The server.
@@ -222,7 +223,7 @@ impl Storm {
         (self.rig.what, self.rig.next, self.rig.end) = (what, from, to);
         let answered = self.rig.answered + u64::from(to - from);
         let now = self.now();
-        self.kernel.schedule(now, winstorm::base::ActorId(CLIENTS.0), kind::BOOT);
+        self.kernel.schedule(now, winstorm_base::ActorId(CLIENTS.0), kind::BOOT);
         let deadline = now + SimDuration::from_hours(1);
         while self.rig.answered < answered {
             let now = self.now();

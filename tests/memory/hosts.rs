@@ -7,8 +7,8 @@
 use crate::lab::{figure, plan, run};
 use crate::{alone, counting};
 use std::collections::BTreeMap;
-use winstorm::base::{SimDuration, SimTime};
-use winstorm::explore::{self, RunOptions};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_explore::RunOptions;
 
 /// Most bytes a host may cost at rest.
 const HOST_BYTES_MAX: i64 = 2048;
@@ -59,7 +59,7 @@ fn live_bytes(text: &str) -> BTreeMap<SimTime, i64> {
         true
     };
     let options = RunOptions { progress: Some(&mut look), ..RunOptions::default() };
-    explore::run("laboratory", &plan, options).expect("a world");
+    winstorm_explore::run("laboratory", &plan, options).expect("a world");
     // What the looking itself cost: entries of the map, a few dozen bytes a step.
     seen
 }

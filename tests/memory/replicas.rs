@@ -1,8 +1,9 @@
 //! What a further server that replicates everything costs a run.
 
 use crate::{alone, counting, lab};
-use winstorm::explore::{RunOptions, run};
-use winstorm::sim::World;
+use winstorm_explore::{RunOptions, run};
+use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_sim::World;
 
 /// Most bytes that a replica may cost, with its indexes and all that watches it. A record alone has 80.
 const REPLICA_BYTES_MAX: i64 = 80;

@@ -3,7 +3,7 @@
 use crate::made_up::MadeUp;
 use crate::{alone, counting};
 use std::io::{Cursor, Read};
-use winstorm::traffic::TrafficDigest;
+use winstorm_import::traffic::TrafficDigest;
 
 const HEADER_LEN: usize = 24;
 const ROUNDS: usize = 50;

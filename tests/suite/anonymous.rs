@@ -3,9 +3,9 @@
 use crate::cli::{expect_code, stderr, stdout};
 use crate::formats::{FACTORY, imported, samples};
 use std::collections::BTreeSet;
-use winstorm::import::anonymous::disguise;
-use winstorm::import::facts::Export;
-use winstorm::import::formats::read;
+use winstorm_import::anonymous::disguise;
+use winstorm_import::facts::Export;
+use winstorm_import::formats::read;
 
 /// Every name, comment and address of the samples has one of these.
 const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny yonder \

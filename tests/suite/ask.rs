@@ -7,19 +7,19 @@ use serde_json::Value;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::process::{Command, Output, Stdio};
-use std::thread::{self, JoinHandle};
+use std::thread;
+use std::thread::JoinHandle;
 use std::time::Duration;
-use winstorm::wins::{NameKind, Origin, Owner, RecordState, VersionId, WinsStore};
-use winstorm::wire::name_service::{
-    Flags, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode, Rcode,
-    compose,
-};
-use winstorm::wire::name_service::{NameFlags, TYPE_NBSTAT};
-use winstorm::wire::replication::{
+use winstorm_netbios::wins::{NameKind, Origin, Owner, RecordState, VersionId, WinsStore};
+use winstorm_netbios::wire::replication::{
     FrameReader, Message, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
     ReplicaState, ReplicationBody, StopReason,
 };
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_wire::name_service::{
+    Flags, NameFlags, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType,
+    Opcode, Rcode, TYPE_NBSTAT, compose,
+};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// How long a peer waits for the program before the test fails.
 const PATIENCE: Duration = Duration::from_secs(60);

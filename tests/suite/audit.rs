@@ -2,10 +2,10 @@
 
 use crate::made_up::{ALL, DNS, MadeUp, WINS, ip};
 use serde_json::{Value, json};
-use winstorm::audit::WinsAudit;
-use winstorm::dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
-use winstorm::traffic::{SeenTraffic, TrafficDigest};
-use winstorm::wire::name_service::compose;
+use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
+use winstorm_import::audit::WinsAudit;
+use winstorm_import::traffic::{SeenTraffic, TrafficDigest};
+use winstorm_wire::name_service::compose;
 
 pub fn seen(files: &[&[u8]]) -> SeenTraffic {
     let mut digest = TrafficDigest::default();

@@ -7,10 +7,10 @@ use pcap_file::DataLink;
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::InterfaceDescriptionBlock;
-use winstorm::audit::WinsAudit;
-use winstorm::traffic::TrafficDigest;
-use winstorm::wire::ScopeId;
-use winstorm::wire::replication::{Message, OwnerRecord, ReplicaAddresses, ReplicaRecord};
+use winstorm_import::audit::WinsAudit;
+use winstorm_import::traffic::TrafficDigest;
+use winstorm_netbios::wire::replication::{Message, OwnerRecord, ReplicaAddresses, ReplicaRecord};
+use winstorm_wire::ScopeId;
 
 fn command(code: i32, file: &[u8], options: &[&str]) -> String {
     let folder = Folder::new();

@@ -4,10 +4,10 @@
 use crate::lab::{count, figure, holds};
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{self, RunOptions};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::scenario::{Plan, explain, load, load_file};
-use winstorm::sim::World;
+use winstorm_explore::RunOptions;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, explain, load, load_file};
+use winstorm_sim::World;
 
 /// A server that becomes master of the north, and a desk beside it. Tests change it by overrides.
 const OFFICE: &str = r#"
@@ -27,14 +27,19 @@ fn texts(sets: &[&str]) -> Vec<String> {
 }
 
 fn office(more: &str, sets: &[&str]) -> Result<Plan, String> {
-    let plan =
-        load("office.toml", &format!("{OFFICE}{more}"), &texts(sets), &|_| Err("no file".into()));
+    let plan = load(
+        &winstorm::plugins(),
+        "office.toml",
+        &format!("{OFFICE}{more}"),
+        &texts(sets),
+        &|_| Err("no file".into()),
+    );
     plan.map_err(|mistakes| mistakes.to_string())
 }
 
 fn run(more: &str, sets: &[&str]) -> RunResult {
     let plan = Arc::new(office(more, sets).unwrap_or_else(|mistakes| panic!("{mistakes}")));
-    explore::run("office", &plan, RunOptions::default()).expect("a world")
+    winstorm_explore::run("office", &plan, RunOptions::default()).expect("a world")
 }
 
 /// Whether a condition holds in the last minute.
@@ -56,11 +61,15 @@ fn tells(result: &RunResult, who: &str, what: &str) -> bool {
 
 /// A run of a shipped scenario, and how often a broadcast woke a host.
 fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
-    let plan = load_file(Path::new(&format!("scenarios/browser/{name}.toml")), &texts(sets));
+    let plan = load_file(
+        &winstorm::plugins(),
+        Path::new(&format!("scenarios/browser/{name}.toml")),
+        &texts(sets),
+    );
     let (plan, mut wake_ups) = (Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}"))), 0);
     let mut look = |world: &World| wake_ups = world.wake_ups();
     let options = RunOptions { at_end: Some(&mut look), ..RunOptions::default() };
-    (explore::run(name, &plan, options).expect("a world"), wake_ups)
+    (winstorm_explore::run(name, &plan, options).expect("a world"), wake_ups)
 }
 
 /// An override that gives the desk a registry with this line in the parameters of a service.

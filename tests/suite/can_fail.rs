@@ -12,17 +12,20 @@ use crate::lab::digests::events_of;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
-use winstorm::base::SimDuration;
-use winstorm::explore::{Missed, RunOptions, run, threads, without_each_entry};
-use winstorm::measure::Verdict;
-use winstorm::scenario::{Plan, SMALL, load, load_file, parse_moment};
+use winstorm_base::SimDuration;
+use winstorm_explore::{Missed, RunOptions, run, threads, without_each_entry};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{Plan, SMALL, load, load_file, parse_moment};
 
 /// Of a scenario in the sample: events of its run, times its runs.
 const EVENTS_MAX: u64 = 20_000;
 
 fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    Arc::new(load_file(path, &overrides).unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
+    Arc::new(
+        load_file(&winstorm::plugins(), path, &overrides)
+            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+    )
 }
 
 #[test]
@@ -118,7 +121,14 @@ within = "5min"
 
 fn story(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    let plan = load("story.toml", text, &overrides, &|_| Err("no files here".into()));
+    let plan =
+        load(
+            &winstorm::plugins(),
+            "story.toml",
+            text,
+            &overrides,
+            &|_| Err("no files here".into()),
+        );
     plan.map(Arc::new).map_err(|mistakes| mistakes.to_string())
 }
 

@@ -1,7 +1,7 @@
 //! The NetBT client in scenarios: what its registry says, scopes at servers, and mistakes in its settings.
 
 use crate::lab::{figure, holds, plan, run};
-use winstorm::scenario::load_file;
+use winstorm_scenario::load_file;
 
 const SITE: &str = r#"
 title = "a file server behind a router"
@@ -127,8 +127,9 @@ fn mistakes_are_named() {
         ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
     ] {
         write("case.toml", &format!("{SITE}host.desk = {{ on = 'office', {keys} }}"));
-        let said =
-            load_file(&folder.path().join("case.toml"), &[]).err().map(|all| all.to_string());
+        let said = load_file(&winstorm::plugins(), &folder.path().join("case.toml"), &[])
+            .err()
+            .map(|all| all.to_string());
         assert!(said.as_ref().is_some_and(|said| said.contains(says)), "{keys}: {said:?}");
     }
 }

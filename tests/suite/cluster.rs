@@ -4,14 +4,14 @@ use crate::cluster_support::{
     APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, HandmadeWorld, config, config_with_wins,
     large, wins,
 };
-use winstorm::base::SimDuration;
-use winstorm::cluster::world::ClusterNews;
-use winstorm::cluster::world::{ClusterWorld, ClusteredHost};
-use winstorm::cluster::{
+use winstorm_base::SimDuration;
+use winstorm_cluster::model::{ClusterNews, ClusterWorld, ClusteredHost};
+use winstorm_cluster::{
     ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState, Sighting,
 };
-use winstorm::sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
-use winstorm::sim::{Death, HostId, What};
+use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
+use winstorm_sim::{Death, HostId, What};
 
 /// How long a resource was not online after the last time it was, at most.
 fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
@@ -134,8 +134,8 @@ fn a_clustered_wins_knows_its_clients_after_a_failover() {
     let after = known(&lab, 1).expect("WINS runs on node 2");
     assert!(after >= before, "{after} of {before} records are known");
     let client = lab.world().host(HostId(2)).nbt().expect("a client");
-    let registered = |own: &winstorm::nbt::OwnedName| {
-        matches!(own.state, winstorm::nbt::NameState::Registered { .. })
+    let registered = |own: &winstorm_netbios::nbt::OwnedName| {
+        matches!(own.state, winstorm_netbios::nbt::NameState::Registered { .. })
     };
     assert!(client.owned_names().all(|own| registered(&own)));
 }

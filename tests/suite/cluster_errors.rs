@@ -3,7 +3,7 @@
 //! A companion of `scenario_errors.rs`. What a version of the product refused is refused here when the
 //! file is checked, with the number of the error or of the article where there is one.
 
-use winstorm::scenario::load;
+use winstorm_scenario::load;
 
 /// A sound cluster that the cases change or add something to. What is added first is one more resource.
 const BASE: &str = r#"title = "a cluster"
@@ -48,7 +48,7 @@ fn expect_changed(changes: &[(&str, &str)], added: &str, expected: &str) {
         text = text.replace(from, to);
     }
     text.push_str(added);
-    let found = match load("case.toml", &text, &[], &read_file) {
+    let found = match load(&winstorm::plugins(), "case.toml", &text, &[], &read_file) {
         Ok(_) => "no mistake".to_string(),
         Err(mistakes) => mistakes.to_string(),
     };

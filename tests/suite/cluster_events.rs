@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use winstorm::cluster::ClusterEvent;
+use winstorm_cluster::ClusterEvent;
 
 /// Numbers that no scenario shows, and why.
 const UNSEEN: [(u16, &str); 3] = [

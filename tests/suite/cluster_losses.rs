@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::Verdict;
-use winstorm::scenario::{VaryValue, load_file};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{VaryValue, load_file};
 
 const CRASH: &str = "scenarios/cluster/crash-loses-last-change.toml";
 const DESIGNS: &str = "scenarios/cluster/replicate-or-cluster.toml";
@@ -15,7 +15,8 @@ const DESIGN_NAMES: [&str; 3] = ["pair", "cluster", "both"];
 
 /// What a scenario varies, with one axis.
 fn values(file: &str) -> Vec<VaryValue> {
-    let plan = load_file(Path::new(file), &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
+        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let [axis] = plan.vary.as_slice() else { panic!("{file} varies one thing") };
     axis.values.clone()
 }
@@ -24,7 +25,8 @@ fn values(file: &str) -> Vec<VaryValue> {
 /// these measures.
 fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&str; N]) -> [f64; N] {
     let overrides = std::slice::from_ref(&value.pick);
-    let plan = load_file(Path::new(file), overrides).unwrap_or_else(|m| panic!("{m}"));
+    let plan = load_file(&winstorm::plugins(), Path::new(file), overrides)
+        .unwrap_or_else(|m| panic!("{m}"));
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run(file, &Arc::new(plan), options).expect("the plan makes a world");
     for expected in &result.expectations {

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::{By, ExpectationResult, RunResult, Verdict};
-use winstorm::scenario::{load, load_file};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::{By, ExpectationResult, RunResult, Verdict};
+use winstorm_scenario::{load, load_file};
 
 /// Two nodes of NT 4.0 with one service, whose key is `Software\Inventory` with `Limit` = 1.
 pub const BASE: &str = r#"
@@ -47,8 +47,8 @@ const KEY: &str = r"key = 'Software\Inventory'";
 fn run_with(more: &str) -> RunResult {
     let text = format!("{BASE}{more}");
     let none = |_: &str| Err(String::new());
-    let plan =
-        load("story.toml", &text, &[], &none).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan = load(&winstorm::plugins(), "story.toml", &text, &[], &none)
+        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     run("story.toml", &Arc::new(plan), RunOptions::default()).expect("it holds together")
 }
 
@@ -127,7 +127,8 @@ fn expectation<'a>(result: &'a RunResult, name: &str, verdict: Verdict) -> &'a E
 #[test]
 fn a_loss_is_told_by_key_value_node_and_times_wherever_it_is_told() {
     let file = Path::new("scenarios/cluster/offline-edit-lost.toml");
-    let plan = load_file(file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan =
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run("offline", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     assert_eq!(lost(&result), 1.0, "{}", story(&result));
     let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 }\n\
@@ -306,7 +307,8 @@ fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
 #[test]
 fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
     let file = Path::new("scenarios/cluster/checkpoint-four-conditions.toml");
-    let plan = load_file(file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan =
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run("four", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     let story = story(&result);
     let mut rest = story.as_str();
@@ -336,8 +338,8 @@ fn a_group_that_stays_away_says_who_gave_up_and_why() {
     let base = BASE.replace("[cluster.mars.group.stock]\npreferred = [\"node-1\"]\n", thresholds);
     let text = format!("{base}{}{expect}", steps.collect::<String>());
     let none = |_: &str| Err(String::new());
-    let plan =
-        load("story.toml", &text, &[], &none).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan = load(&winstorm::plugins(), "story.toml", &text, &[], &none)
+        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run("s", &Arc::new(plan), RunOptions::default()).expect("it holds together");
     let failed = expectation(&result, "never long away", Verdict::Fail);
     let text = "gave up inventory: the FailoverThreshold of its group, 1 within 6h, is used up";

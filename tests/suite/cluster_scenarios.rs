@@ -2,14 +2,15 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::base::{SimDuration, SimTime};
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::scenario::{load, load_file};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{load, load_file};
 
 fn run_file(overrides: &[String]) -> RunResult {
-    let plan = load_file(Path::new("scenarios/cluster/failover.toml"), overrides)
-        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan =
+        load_file(&winstorm::plugins(), Path::new("scenarios/cluster/failover.toml"), overrides)
+            .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     run("failover.toml", &Arc::new(plan), RunOptions::default()).expect("it holds together")
 }
 
@@ -42,7 +43,8 @@ fn the_same_seed_gives_the_same_cluster_twice() {
 #[test]
 fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let file = Path::new("scenarios/cluster/swarm-four-nodes.toml");
-    let plan = load_file(file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan =
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let until = Some(SimTime::ZERO + SimDuration::from_mins(16));
     let options = RunOptions { seed: Some(5), until, ..RunOptions::default() };
     let result = run("swarm-four-nodes.toml", &Arc::new(plan), options).expect("it holds together");
@@ -54,7 +56,8 @@ fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
 #[test]
 fn broken_rules_and_documented_faults_are_counted_one_by_one() {
     let file = Path::new("scenarios/cluster/split-brain-nt40.toml");
-    let plan = load_file(file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan =
+        load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let options = RunOptions { seed: Some(1), ..RunOptions::default() };
     let result = run("split-brain-nt40.toml", &Arc::new(plan), options).expect("it runs");
     let counted = |prefix: &str| -> Vec<(String, f64)> {
@@ -120,7 +123,8 @@ fn eight_nodes_and_in_a_study_twelve_form_and_survive_the_loss_of_one() {
     for (nodes, study) in [("8", ""), ("12", "study = true")] {
         let text = MANY.replace("NODES", nodes).replace("STUDY", study);
         let none = |file: &str| Err(format!("{file} is no part of this test"));
-        let plan = load("many.toml", &text, &[], &none).unwrap_or_else(|why| panic!("{why}"));
+        let plan = load(&winstorm::plugins(), "many.toml", &text, &[], &none)
+            .unwrap_or_else(|why| panic!("{why}"));
         let result = run("many.toml", &Arc::new(plan), RunOptions::default()).expect("it runs");
         for expectation in &result.expectations {
             assert_eq!(expectation.verdict, Verdict::Pass, "{nodes} nodes: {expectation:?}");

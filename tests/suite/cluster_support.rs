@@ -2,27 +2,27 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm::base::{ActorId, Event, SimDuration, SimTime, Streams};
-use winstorm::cluster::world::{ClusterSpec, ClusterWorld, ClusteredHost};
-use winstorm::cluster::{
+use winstorm_base::{ActorId, Event, Prefix, SimDuration, SimTime, Streams};
+use winstorm_cluster::model::{ClusterSpec, ClusterWorld, ClusteredHost};
+use winstorm_cluster::{
     ClusterConfig, ClusterProfile, Control, DiskConfig, DiskId, GroupConfig, GroupId,
     NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig,
     ResourceId, ResourceKind, ResourceState, StartSwitches,
 };
-use winstorm::nameserver::world::{install_clustered_wins, install_names, open_ports};
-use winstorm::nameserver::{NbtInstall, WinsInstall};
-use winstorm::nbt::{Identity, NbtConfig, NbtProfile, Role};
-use winstorm::net::{MediumConfig, Network, Prefix};
-use winstorm::registry::{KeyPath, Registry, Value};
-use winstorm::sim::HardwareSpec;
-use winstorm::sim::disk::DiskParams;
-use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::shared::{BusParams, SharedDiskSpec, Signature};
-use winstorm::sim::{
-    AdapterSpec, Happening, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec, World,
+use winstorm_netbios::nameserver::model::{install_clustered_wins, install_names, open_ports};
+use winstorm_netbios::nameserver::{NbtInstall, WinsInstall};
+use winstorm_netbios::nbt::{Identity, NbtConfig, NbtProfile, Role};
+use winstorm_registry::{KeyPath, Registry, Value};
+use winstorm_sim::disk::DiskParams;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{MediumConfig, Network};
+use winstorm_sim::shared::{BusParams, SharedDiskSpec, Signature};
+use winstorm_sim::{
+    AdapterSpec, Happening, HardwareSpec, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec,
+    World, kernel,
 };
-use winstorm::wire::NameError;
-use winstorm::wire::name_service::NodeType;
+use winstorm_wire::NameError;
+use winstorm_wire::name_service::NodeType;
 
 /// The Cluster Group, and the group with the application.
 pub const CLUSTER_GROUP: GroupId = GroupId(0);
@@ -121,7 +121,7 @@ pub fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
         backup_path: r"S:\wins\backup\".into(),
     };
     app.depends_on = vec![APP_DISK, APP_ADDRESS];
-    app.checkpoints = winstorm::registry::services::wins::CHECKPOINT_KEYS.map(Into::into).to_vec();
+    app.checkpoints = winstorm_registry::services::wins::CHECKPOINT_KEYS.map(Into::into).to_vec();
     config
 }
 
@@ -139,20 +139,21 @@ fn net_bt(
 
 /// What a node works for others on.
 fn hardware() -> HardwareSpec {
-    let cpu = winstorm::sim::cpu::CpuConfig {
+    let cpu = winstorm_sim::cpu::CpuConfig {
         name_changes_max: 1000,
         queries_max: 1000,
         ..Default::default()
     };
-    HardwareSpec { cpu, disk: DiskParams::default(), tcp: winstorm::net::TcpConfig::W2K }
+    HardwareSpec { cpu, disk: DiskParams::default(), tcp: winstorm_sim::net::TcpConfig::W2K }
 }
 
 /// A WINS server behind a resource.
 pub fn wins() -> WinsInstall {
-    let profile = winstorm::wins::WinsProfile::new(winstorm::wins::WinsVersion::W2k, 2);
+    let profile =
+        winstorm_netbios::wins::WinsProfile::new(winstorm_netbios::wins::WinsVersion::W2k, 2);
     WinsInstall {
         plain_profile: profile.clone(),
-        config: winstorm::wins::WinsConfig {
+        config: winstorm_netbios::wins::WinsConfig {
             address: Ipv4Addr::new(10, 0, 0, 101),
             profile,
             partners: Vec::new(),
@@ -205,7 +206,7 @@ pub fn program() -> ProgramSpec {
         automatic: false,
         starts_in: seconds(2),
         stops_in: seconds(1),
-        start_fails: winstorm::base::Odds::NEVER,
+        start_fails: winstorm_base::Odds::NEVER,
         crashes_every: None,
         needs: Vec::new(),
         writes: vec![ProgramWrite {
@@ -332,7 +333,7 @@ impl HandmadeWorld {
     }
 
     pub fn now(&self) -> SimTime {
-        use winstorm::base::Scheduler;
+        use winstorm_base::Scheduler;
         self.kernel.now()
     }
 
@@ -380,7 +381,7 @@ impl HandmadeWorld {
 
     /// What happened to the cluster, a line each.
     pub fn history(&self) -> String {
-        use winstorm::sim::What;
+        use winstorm_sim::What;
         let mut lines = String::new();
         for Happening { at, host, what } in self.inner.world.happenings.iter() {
             let told = match what {

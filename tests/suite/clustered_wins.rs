@@ -3,9 +3,11 @@
 
 use crate::lab;
 use std::net::Ipv4Addr;
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::scenario::{Plan, load};
-use winstorm::wins::world::plan::WinsPlan;
+use winstorm_cluster::model::plan::ClusterPlanExt;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, load};
 
 /// A clustered server, a plain one whose partner is `PARTNER`, and two desks across a router, one of which
 /// asks `SERVER`.
@@ -54,7 +56,8 @@ const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 50);
 
 fn read(text: &str) -> Result<Plan, String> {
     let no_files = |_: &str| Err("there are no files here".to_string());
-    load("case.toml", text, &[], &no_files).map_err(|mistakes| mistakes.to_string())
+    load(&winstorm::plugins(), "case.toml", text, &[], &no_files)
+        .map_err(|mistakes| mistakes.to_string())
 }
 
 fn story(server: &str, added: &str) -> String {
@@ -216,7 +219,7 @@ from = "00:08"
     let renewal = |wins: &WinsPlan| wins.profile.renewal_interval.secs();
     let renewals: Vec<u64> = plan.clusters()[0].wins_at_nodes.iter().map(renewal).collect();
     assert_eq!(renewals, [7200, 14400]);
-    assert_eq!(plan.clusters()[0].wins.as_ref().map(renewal), Some(14400));
+    assert_eq!(plan.wins_of(plan.clusters()[0].hosts[0]).map(renewal), Some(14400));
     passes(&lab::run(&text));
     let first = text.replace("preferred = [\"node-2\"]", "").replace("data = 14400", "data = 7200");
     passes(&lab::run(&first));

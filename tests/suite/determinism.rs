@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm::base::{ActorId, Event, Scheduler, SimDuration, SimTime};
-use winstorm::explore::{RunOptions, TraceLine, first_difference, run};
-use winstorm::measure::RunResult;
-use winstorm::net::{Capture, Frame};
-use winstorm::scenario::{Plan, load_file, parse_moment};
-use winstorm::sim::kernel::{self, Kernel};
-use winstorm::sim::trace::{Observer, RunTrace};
+use winstorm_base::{ActorId, Event, Scheduler, SimDuration, SimTime};
+use winstorm_explore::{RunOptions, TraceLine, first_difference, run};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{Plan, load_file, parse_moment};
+use winstorm_sim::kernel;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{Capture, Frame};
+use winstorm_sim::trace::{Observer, RunTrace};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
@@ -22,7 +23,7 @@ const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 const STOP: &str = "10:00";
 
 fn main_job() -> Arc<Plan> {
-    let loaded = load_file(Path::new(MAIN_JOB), &[]);
+    let loaded = load_file(&winstorm::plugins(), Path::new(MAIN_JOB), &[]);
     Arc::new(loaded.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")))
 }
 

@@ -3,8 +3,8 @@
 //! Each behaviour is run beside the same scenario without its cause, so that it cannot hold by itself.
 
 use crate::lab::{figure, holds, run, run_seed};
-use winstorm::measure::RunResult;
-use winstorm::scenario::load;
+use winstorm_scenario::load;
+use winstorm_scenario::metrics::RunResult;
 
 /// Two subnets with a relay agent between them, a WINS and a DHCP server; leases last an hour.
 const SITES: &str = r#"
@@ -181,7 +181,8 @@ fn a_renewal_brings_another_node_type() {
 
 /// What is said of a scenario: its mistakes, or else its remarks.
 fn said(text: &str) -> String {
-    match load("case.toml", text, &[], &|file| Err(format!("no file {file}"))) {
+    match load(&winstorm::plugins(), "case.toml", text, &[], &|file| Err(format!("no file {file}")))
+    {
         Ok(plan) => plan.notes.iter().map(|note| format!("{}\n", note.message)).collect(),
         Err(mistakes) => mistakes.to_string(),
     }
@@ -462,19 +463,23 @@ fn an_address_that_is_got_again_after_its_end_is_a_new_lease() {
 #[test]
 fn without_a_split_scope_all_leases_run_out() {
     let text = include_str!("../../scenarios/dhcp/server-dies.toml");
-    let plan = load("dies", text, &["vary.servers=one server".into()], &|_| Err(String::new()));
+    let plan =
+        load(&winstorm::plugins(), "dies", text, &["vary.servers=one server".into()], &|_| {
+            Err(String::new())
+        });
     let plan = plan.expect("it is shipped").into();
-    let result = winstorm::explore::run("dies", &plan, Default::default()).expect("it runs");
+    let result = winstorm_explore::run("dies", &plan, Default::default()).expect("it runs");
     assert_eq!(figure(&result, "dhcp.hosts_without_address"), 100.0);
     assert!(result.expectations[0].detail.contains("has lost its address"));
 }
 
 #[test]
 fn what_would_serve_nobody_or_twice_is_told() {
-    let told = |text: &str| match load("told", text, &[], &|_| Err(String::new())) {
-        Ok(plan) => plan.notes.iter().map(|note| &*note.shown).collect(),
-        Err(mistakes) => mistakes.to_string(),
-    };
+    let told =
+        |text: &str| match load(&winstorm::plugins(), "told", text, &[], &|_| Err(String::new())) {
+            Ok(plan) => plan.notes.iter().map(|note| &*note.shown).collect(),
+            Err(mistakes) => mistakes.to_string(),
+        };
     let range = "range = \"10.1.0.50..10.1.0.149\"";
     let pair = "[host.\"d{1..2}\"]\non = \"north\"\n\
         dhcp_server.scopes = [{ subnet = \"north\", range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";

@@ -4,10 +4,11 @@
 use crate::lab::{figure, plan, run};
 use proptest::prelude::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimTime, WallTime};
-use winstorm::dns::*;
-use winstorm::measure::RunResult;
-use winstorm::scenario::LaterWindows;
+use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dns::*;
+use winstorm_scenario::LaterWindows;
+use winstorm_scenario::metrics::RunResult;
 
 /// WINS has its names at 10.9.0.1, DNS at 10.9.0.2. Nobody has 10.1.0.201 and what follows.
 const NETWORK: &str = "title = 'dns'

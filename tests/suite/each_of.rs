@@ -1,8 +1,8 @@
 //! Faults and steps that belong together and share an entry: `each_of`.
 
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::scenario::{EntryRef, FaultSchedule, Plan, explain, load};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain, load};
 
 /// A desk, a server, and two things that go wrong again and again; each file adds how it says so.
 const OFFICE: &str = r#"title = "an office with bad luck"
@@ -55,7 +55,14 @@ boot = "desk-1"
 fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
     let text = format!("{OFFICE}{added}");
-    let plan = load("case.toml", &text, &overrides, &|_| Err("no files here".into()));
+    let plan =
+        load(
+            &winstorm::plugins(),
+            "case.toml",
+            &text,
+            &overrides,
+            &|_| Err("no files here".into()),
+        );
     plan.map(Arc::new).map_err(|mistakes| mistakes.to_string())
 }
 

@@ -1,6 +1,7 @@
 //! Hosts that come to a subnet on which none stood.
 
-use crate::lab::{self, holds, run};
+use crate::lab;
+use crate::lab::{holds, run};
 
 const LAPTOP: &str = r#"
 title = "a laptop goes to a laboratory where nobody is"

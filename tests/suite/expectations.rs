@@ -4,8 +4,7 @@
 //! Each expectation's name begins with how it must come out.
 
 use crate::lab::{SITES, run};
-use winstorm::measure::Verdict;
-use winstorm::protocols::words;
+use winstorm_scenario::metrics::Verdict;
 
 /// At 1 h wins-a is gone for half an hour; at 2 h the file server moves to the south, and a reader goes on
 /// believing its cache.
@@ -349,7 +348,7 @@ fn rules_hold_or_are_broken_one_by_one() {
 fn every_condition_has_both_verdicts_here() {
     let source = include_str!("expectations.rs");
     // Registries and clusters, which come last, have tests of their own.
-    let conditions = words(|p| p.conditions).map(|word| word.key.name);
+    let conditions = winstorm::plugins().keywords(|p| p.conditions).map(|word| word.key.name);
     // A case reaches from its verdict to the next one, however it is laid out.
     for condition in conditions.take_while(|name| *name != "registry_value") {
         for (verdict, other) in [("Pass,", "Fail,"), ("Fail,", "Pass,")] {

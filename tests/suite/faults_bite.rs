@@ -3,8 +3,7 @@
 use crate::cluster_says::{BASE as CLUSTER, last_told};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
 use std::collections::BTreeSet;
-use winstorm::measure::RunResult;
-use winstorm::protocols::words;
+use winstorm_scenario::metrics::RunResult;
 
 /// A scenario without and with a fault.
 fn without_and_with(base: &str, fault: &str) -> (RunResult, RunResult) {
@@ -54,7 +53,8 @@ fn needed_by_scenarios() -> BTreeSet<String> {
 #[test]
 fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
     let (source, needed) = (include_str!("faults_bite.rs"), needed_by_scenarios());
-    let mut kinds: Vec<_> = words(|p| p.faults).map(|word| word.key.name).collect();
+    let mut kinds: Vec<_> =
+        winstorm::plugins().keywords(|p| p.faults).map(|word| word.key.name).collect();
     let is_here = |kind: &str| {
         ["\\n", "\n", "\""].iter().any(|it| source.contains(&format!("{it}{kind} = ")))
     };

@@ -1,9 +1,10 @@
 //! Figures and verdicts of names that are no computer's, of goals after steps, and of what can never be
 //! judged: nothing counts as 0 that was not counted, and nothing passes that was not judged.
 
-use crate::lab::{self, count, figure, run, verdict};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::scenario::load;
+use crate::lab;
+use crate::lab::{count, figure, run, verdict};
+use winstorm_scenario::load;
+use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A desk looks for something of its domain; `{dc}` may bring a controller, `{name}` is asked for.
 const DOMAIN: &str = r#"
@@ -76,7 +77,7 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
 
 /// What the loader says about a scenario that it takes.
 fn warnings(text: &str) -> String {
-    let plan = load("figures", text, &[], &|_| Err("no file".into()));
+    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
     plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"))
         .notes
         .into_iter()
@@ -85,7 +86,7 @@ fn warnings(text: &str) -> String {
 }
 
 fn mistakes(text: &str) -> String {
-    let plan = load("figures", text, &[], &|_| Err("no file".into()));
+    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
     plan.expect_err("it is refused").to_string()
 }
 
@@ -230,7 +231,7 @@ fn legends_count_the_values_and_not_the_points() {
     let times = result.histograms.iter().find(|h| h.chart == "resolve-time").expect("look-ups");
     assert_eq!(times.count as f64, figure(&result, "lookup.count"));
     assert!(times.count > 900 && times.values.len() == 400, "{}", times.count);
-    let charts = winstorm::report::charts(&result);
+    let charts = winstorm_report::charts(&result);
     let chart = charts.iter().find(|c| c.name() == "resolve-time").expect("a chart");
     let (whole, rest) = (times.count / 1000, times.count % 1000);
     let written = if whole > 0 { format!("{whole},{rest:03}") } else { rest.to_string() };
@@ -249,7 +250,8 @@ fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
     let text = include_str!("../../scenarios/kb/Q197047.toml");
     let meant = "event 1006 (the cluster service had to stop)";
     assert_eq!(run(text).labels["events.1006"], meant);
-    let plan = load("figures", text, &[], &|_| Err("no file".into())).expect("it is shipped");
+    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()))
+        .expect("it is shipped");
     assert!(format!("{:?}", plan.expects).contains(meant));
 }
 

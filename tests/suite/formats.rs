@@ -5,13 +5,13 @@ use crate::cli::expect_code;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
-use winstorm::base::SimDuration;
-use winstorm::import::facts::RemarkKind::{Guessed, LeftOut, NotUnderstood, Warning};
-use winstorm::import::facts::SettingValue::{Flag, Number, Time};
-use winstorm::import::facts::{Export, MachineRef, OptionFacts, RemarkKind};
-use winstorm::import::formats::{Unreadable, read};
-use winstorm::wire::name_service::NodeType;
-use winstorm::wire::{CodePage, NetbiosName};
+use winstorm_base::SimDuration;
+use winstorm_import::facts::RemarkKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use winstorm_import::facts::SettingValue::{Flag, Number, Time};
+use winstorm_import::facts::{Export, MachineRef, OptionFacts, RemarkKind};
+use winstorm_import::formats::{Unreadable, read};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{CodePage, NetbiosName};
 
 /// The exports that the README imports.
 pub const FACTORY: [&str; 4] = [

@@ -20,7 +20,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::{Duration, Instant};
-use winstorm::base::{Stream, Streams};
+use winstorm_base::{Stream, Streams};
 
 /// Inputs of a target when no time is given: about a second each in a debug build.
 const BRIEF: u32 = 4_000;

@@ -4,11 +4,11 @@ use crate::lab::{figure, run, shipped_scenarios};
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use winstorm::explore::{self, RunOptions};
-use winstorm::measure::Verdict;
-use winstorm::measure::impact::Impact;
-use winstorm::measure::impact::ImpactKind::*;
-use winstorm::scenario::load_sweep;
+use winstorm_explore::RunOptions;
+use winstorm_scenario::load_sweep;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::impact::Impact;
+use winstorm_scenario::metrics::impact::ImpactKind::*;
 
 /// One name for each thing that can come of stopping WINS, and `files`, which is well.
 const OFFICE: &str = "title = 'office'
@@ -115,7 +115,7 @@ fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_
 }
 
 /// What comes of these steps for four desks that ask for `name` every minute.
-fn desks(name: &str, more: &str) -> Vec<(winstorm::measure::impact::ImpactKind, u64)> {
+fn desks(name: &str, more: &str) -> Vec<(winstorm_scenario::metrics::impact::ImpactKind, u64)> {
     let network = OFFICE
         .split("workload")
         .next()
@@ -206,11 +206,14 @@ fn every_way_of_every_plan_and_story_ends_as_it_says_and_not_all_alike() {
         files.iter().filter(|path| path.parent() != Some(Path::new("scenarios/retire"))).count();
     assert!(stories >= 12 && files.len() - stories >= 7);
     for path in files {
-        let sweep = load_sweep(&path, &[], &[]).unwrap();
+        let sweep = load_sweep(&winstorm::plugins(), &path, &[], &[]).unwrap();
         let mut outcomes = Vec::from_iter((0..sweep.combinations.len()).map(|way| {
-            let result =
-                explore::run("", &Arc::new(sweep.combination(way).unwrap()), RunOptions::default())
-                    .unwrap();
+            let result = winstorm_explore::run(
+                "",
+                &Arc::new(sweep.combination(way).unwrap()),
+                RunOptions::default(),
+            )
+            .unwrap();
             assert!(
                 !result.only_asks() && result.verdict() == Verdict::Pass,
                 "{path:?} {way}: {:?}",

@@ -10,13 +10,14 @@ use crate::made_up::MadeUp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::import::facts::Export;
-use winstorm::import::{ImportedScenario, formats};
-use winstorm::measure::RunResult;
-use winstorm::scenario::load;
-use winstorm::sim::World;
-use winstorm::traffic::TrafficDigest;
+use winstorm_explore::{RunOptions, run};
+use winstorm_import::facts::Export;
+use winstorm_import::traffic::TrafficDigest;
+use winstorm_import::{ImportedScenario, formats};
+use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
+use winstorm_scenario::load;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_sim::World;
 
 /// By name: whether it is static, and its addresses.
 type Held = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
@@ -97,7 +98,10 @@ fn databases(text: &str) -> BTreeMap<Ipv4Addr, Held> {
 }
 
 fn with_plan(text: &str, name: &str) -> RunResult {
-    let plan = load("imported", text, &[format!("vary.plan={name}")], &|_| Err(String::new()));
+    let plan =
+        load(&winstorm::plugins(), "imported", text, &[format!("vary.plan={name}")], &|_| {
+            Err(String::new())
+        });
     run("imported", &Arc::new(plan.unwrap_or_else(|it| panic!("{it}"))), RunOptions::default())
         .expect("a run")
 }
@@ -232,7 +236,7 @@ fn a_full_subnet_leaves_room_for_its_router() {
 #[test]
 fn a_second_address_in_a_group_is_marked() {
     let mut export = dump("a.txt", "10.1.0.2 DC 32 10.1.0.5\n10.1.0.2 CORP 28 10.1.0.5");
-    export.records[0].kind = winstorm::wins::NameKind::Multihomed;
+    export.records[0].kind = winstorm_netbios::wins::NameKind::Multihomed;
     export.records.iter_mut().for_each(|it| it.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
     let text = scenario(&[export]);
     says(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);

@@ -3,8 +3,8 @@
 use crate::cli::{expect_code, stderr, stdout};
 use crate::lab;
 use serde_json::Value;
-use winstorm::base::{Fork, SimDuration, SimTime};
-use winstorm::explore::{self, RunOptions, TraceLine};
+use winstorm_base::{Fork, SimDuration, SimTime};
+use winstorm_explore::{RunOptions, TraceLine};
 
 /// A desk that needs its one server, and a printer that nobody needs.
 const OFFICE: &str = r#"
@@ -183,7 +183,7 @@ fn a_fork_keeps_the_past_and_draws_the_future_anew() {
             tracers: vec![&mut keep],
             ..RunOptions::default()
         };
-        explore::run("fork", &plan, options).expect("a world");
+        winstorm_explore::run("fork", &plan, options).expect("a world");
         told.into_iter().partition::<Vec<_>, _>(|incident| incident.at <= at)
     };
     let [plain, one, other, again] =

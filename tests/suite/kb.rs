@@ -11,9 +11,9 @@ use crate::scenarios::is_left_out;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::Verdict;
-use winstorm::scenario::{KbPlan, load_file};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{KbPlan, load_file};
 
 const FOLDER: &str = "scenarios/kb";
 const INDEX: &str = "scenarios/kb/README.md";
@@ -52,14 +52,16 @@ fn stem(path: &Path) -> String {
 }
 
 fn kb_of(path: &Path) -> Result<KbPlan, String> {
-    let plan = load_file(path, &[]).map_err(|mistakes| format!("\n{mistakes}"))?;
+    let plan =
+        load_file(&winstorm::plugins(), path, &[]).map_err(|mistakes| format!("\n{mistakes}"))?;
     plan.kb.ok_or_else(|| format!("{} has no [kb] table", path.display()))
 }
 
 /// Runs a file with these overrides: the names of expectations that fail, and what is wrong otherwise.
 fn failing(path: &Path, overrides: &[String]) -> Result<BTreeSet<String>, String> {
     let name = path.display().to_string();
-    let plan = load_file(path, overrides).map_err(|mistakes| format!("\n{mistakes}"))?;
+    let plan = load_file(&winstorm::plugins(), path, overrides)
+        .map_err(|mistakes| format!("\n{mistakes}"))?;
     let result = run(&name, &Arc::new(plan), RunOptions::default()).expect("a world");
     if result.events > EVENTS_MAX {
         return Err(format!("{name} takes {} events, more than {EVENTS_MAX}", result.events));

@@ -10,9 +10,9 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc::{Sender, channel};
-use winstorm::explore::{RunOptions, run};
-use winstorm::net::{Capture, Frame};
-use winstorm::wire::name_service::{Opcode, Rcode, peek};
+use winstorm_explore::{RunOptions, run};
+use winstorm_sim::net::{Capture, Frame};
+use winstorm_wire::name_service::{Opcode, Rcode, peek};
 
 /// The answer to a claim on a name that is in use.
 const REFUSED: (Opcode, Rcode) = (Opcode::Registration, Rcode::Active);

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use winstorm::wire::name_service::compose::{self, Claim, Responder};
-use winstorm::wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode};
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::name_service::compose::{Claim, Responder};
+use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Names and replication are served here, on addresses nobody else has.
 const NAME_PORT: u16 = 21_137;

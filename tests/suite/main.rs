@@ -17,7 +17,6 @@ mod can_fail;
 mod captures;
 mod captures_of_scenarios;
 mod checkpoint_cuts;
-mod circles;
 mod cli;
 mod client;
 mod cluster;
@@ -47,6 +46,7 @@ mod inquest;
 mod kb;
 #[path = "../lab/mod.rs"]
 mod lab;
+mod language;
 mod loopback;
 mod loopback_support;
 #[path = "../lab/made_up.rs"]
@@ -58,6 +58,7 @@ mod net_topology;
 mod never_over;
 mod nothing_ignored;
 mod one_mistake;
+mod packet_costs;
 mod planted;
 mod power_cut;
 mod power_cut_served;

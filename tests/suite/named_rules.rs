@@ -2,7 +2,7 @@
 //! in `planted.rs`.
 
 use crate::lab::run;
-use winstorm::scenario::load;
+use winstorm_scenario::load;
 
 const ALL: &str = "rules_hold = true";
 
@@ -76,9 +76,10 @@ fn rules_that_are_unknown_or_about_nothing_here_are_refused() {
         ("[]", "no rule to hold"),
     ] {
         let text = office(QUIET, &format!("rules_hold = {rules}"));
-        let mistakes = load("office.toml", &text, &[], &|_| Err(String::new()))
-            .expect_err("a mistake")
-            .to_string();
+        let mistakes =
+            load(&winstorm::plugins(), "office.toml", &text, &[], &|_| Err(String::new()))
+                .expect_err("a mistake")
+                .to_string();
         assert!(mistakes.contains(said), "{mistakes}");
     }
 }
@@ -86,7 +87,7 @@ fn rules_that_are_unknown_or_about_nothing_here_are_refused() {
 #[test]
 fn every_rule_is_documented() {
     let page = include_str!("../../docs/rules.md");
-    let books = winstorm::protocols::protocols().flat_map(|protocol| protocol.watching.rule_books);
+    let books = winstorm::plugins().iter().flat_map(|protocol| protocol.watching.rule_books);
     for rule in books.flat_map(|book| book.rules) {
         assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.says)), "{rule:?}");
     }

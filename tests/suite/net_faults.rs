@@ -1,8 +1,8 @@
 //! Every fault on packets bites, and bites only what and when it should.
 
 use crate::net_support::{TwoSites, at_ms, ms};
-use winstorm::base::{Odds, SimTime};
-use winstorm::net::{
+use winstorm_base::{Odds, SimTime};
+use winstorm_sim::net::{
     DropCause, Impairment, MediumConfig, RouterConfig, Rule, RuleEffect, RuleId, RuleScope,
     SideMembers,
 };
@@ -276,14 +276,14 @@ fn a_fault_leaves_the_chance_of_others_alone() {
     assert_eq!(run(false), run(true));
 }
 
-fn net_link() -> winstorm::net::LinkId {
-    winstorm::net::LinkId(0)
+fn net_link() -> winstorm_sim::net::LinkId {
+    winstorm_sim::net::LinkId(0)
 }
 
-fn north() -> winstorm::net::SubnetId {
-    winstorm::net::SubnetId(0)
+fn north() -> winstorm_sim::net::SubnetId {
+    winstorm_sim::net::SubnetId(0)
 }
 
-fn south() -> winstorm::net::SubnetId {
-    winstorm::net::SubnetId(1)
+fn south() -> winstorm_sim::net::SubnetId {
+    winstorm_sim::net::SubnetId(1)
 }

@@ -4,12 +4,12 @@
 use std::cell::RefCell;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
-use winstorm::base::{ActorId, Event, Scheduler, SimDuration, SimTime, Streams};
-use winstorm::net::{
+use winstorm_base::{ActorId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams};
+use winstorm_sim::kernel::{Actors, Kernel};
+use winstorm_sim::net::{
     Capture, Delivery, DropCause, Frame, InterfaceId, LinkId, MediumConfig, MediumCounters,
-    NETWORK_EVENT, Network, PacketHeader, Prefix, RouterConfig, RouterId, SubnetId,
+    NETWORK_EVENT, Network, PacketHeader, RouterConfig, RouterId, SubnetId,
 };
-use winstorm::sim::kernel::{Actors, Kernel};
 
 /// What a host heard: when, who, and the first four bytes as a number.
 pub type Heard = (SimTime, ActorId, u32);

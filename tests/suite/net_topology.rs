@@ -2,10 +2,10 @@
 
 use crate::net_support::{Counter, Lab, TwoSites, at_ms, datagram, ms};
 use std::net::Ipv4Addr;
-use winstorm::base::{ActorId, Odds, SimTime};
-use winstorm::net::{
-    DropCause, InterfaceId, LinkId, MediumConfig, Network, PAYLOAD_MAX, PacketHeader, Prefix,
-    RouterConfig, SubnetId, TopologyError,
+use winstorm_base::{ActorId, Odds, Prefix, SimTime};
+use winstorm_sim::net::{
+    DropCause, InterfaceId, LinkId, MediumConfig, Network, PAYLOAD_MAX, PacketHeader, RouterConfig,
+    SubnetId, TopologyError,
 };
 
 /// Three sites in a triangle; the way round is longer than the straight one.
@@ -175,7 +175,7 @@ fn an_interface_roams() {
 
 #[test]
 fn mistakes_in_a_description_are_values() {
-    let mut network = Network::new(winstorm::base::Streams::new(1));
+    let mut network = Network::new(winstorm_base::Streams::new(1));
     let prefix = |a: [u8; 4], bits| Prefix::new(a.into(), bits).unwrap();
     let config = MediumConfig::default();
     let a = network.add_subnet("a", ActorId(0), prefix([10, 1, 0, 0], 24), config).unwrap();

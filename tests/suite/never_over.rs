@@ -2,8 +2,8 @@
 //! time must see it. And what a fault has done stays its own, whatever other fault comes.
 
 use crate::lab::{count, figure, run, verdict};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::report::{self, Extras, Style};
+use winstorm_report::{Extras, Style};
+use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// Two sites without a router in common: `remote` finds the file server through WINS alone.
 const APART: &str = r#"
@@ -49,12 +49,12 @@ fn who_never_resolves_again_counts_to_the_end() {
     assert_eq!(verdict(&result, "it"), Verdict::NotJudged, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
-    let said = report::text(&result, &Extras::default(), Style::PLAIN);
+    let said = winstorm_report::text(&result, &Extras::default(), Style::PLAIN);
     assert!(said.contains("not recovered 1 pair"), "{said}");
     assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
     assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
-    let said = report::text(&back, &Extras::default(), Style::PLAIN);
+    let said = winstorm_report::text(&back, &Extras::default(), Style::PLAIN);
     assert!(said.contains("recover time") && !said.contains("not recovered"), "{said}");
 }
 

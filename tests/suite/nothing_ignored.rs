@@ -1,7 +1,7 @@
 //! Nothing is accepted and ignored: what says nothing where it stands is remarked, once, with its place. And
 //! one mistake is told once, in words that lead to what was meant.
 
-use winstorm::scenario::{Plan, explain, load};
+use winstorm_scenario::{Plan, explain, load};
 
 const OFFICE: &str = r#"title = "an office"
 duration = "2h"
@@ -18,7 +18,8 @@ workload.work.lookups = { hosts = ["desk", "remote"], names = ["files"], every =
 fn office_with(more: &str, overrides: &[&str], lmhosts: &str) -> Result<Plan, String> {
     let overrides: Vec<String> = overrides.iter().map(|set| set.to_string()).collect();
     let read = |_: &str| Ok(lmhosts.to_string());
-    load("office", &format!("{OFFICE}{more}"), &overrides, &read).map_err(|all| all.to_string())
+    load(&winstorm::plugins(), "office", &format!("{OFFICE}{more}"), &overrides, &read)
+        .map_err(|all| all.to_string())
 }
 
 fn plan(more: &str, overrides: &[&str]) -> Plan {

@@ -1,7 +1,7 @@
 //! One root mistake brings one message, whatever refers to the thing that has it, stands on it or follows
 //! from it.
 
-use winstorm::scenario::load;
+use winstorm_scenario::load;
 
 /// Everything is referred to from everywhere.
 const EVERYTHING: &str = r#"title = "everything refers to everything"
@@ -513,12 +513,12 @@ const CASES: &[(&str, &str, &str)] = &[
 
 #[test]
 fn one_root_mistake_brings_one_message() {
-    assert!(load("case.toml", EVERYTHING, &[], &read_file).is_ok());
+    assert!(load(&winstorm::plugins(), "case.toml", EVERYTHING, &[], &read_file).is_ok());
     let mut wrong = String::new();
     for (from, to, message) in CASES {
         assert!(EVERYTHING.contains(from), "`{from}` is nowhere");
         let text = EVERYTHING.replacen(from, to, 1);
-        let found = match load("case.toml", &text, &[], &read_file) {
+        let found = match load(&winstorm::plugins(), "case.toml", &text, &[], &read_file) {
             Ok(_) => "no mistake".to_string(),
             Err(mistakes) => mistakes.to_string(),
         };
@@ -542,7 +542,9 @@ fn mistakes_that_have_nothing_to_do_with_each_other_are_all_told() {
         .replacen("hosts = \"desk-4\"", "hosts = \"dsk-4\"", 1)
         .replacen("power_cut = \"owner-of files\"", "power_cut = \"owner-of fles\"", 1)
         .replacen("from = \"sync\"", "from = \"snc\"", 1);
-    let found = load("case.toml", &text, &[], &read_file).expect_err("five mistakes").to_string();
+    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
+        .expect_err("five mistakes")
+        .to_string();
     for message in ["`adresses`", "`40`", "`dsk-4`", "`fles`", "`snc`"] {
         assert!(found.contains(message), "{message} is not told:\n{found}");
     }
@@ -552,7 +554,9 @@ fn mistakes_that_have_nothing_to_do_with_each_other_are_all_told() {
 #[test]
 fn a_name_that_nothing_has_is_told_once_with_all_its_places() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
-    let found = load("case.toml", &text, &[], &read_file).expect_err("a mistake").to_string();
+    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
+        .expect_err("a mistake")
+        .to_string();
     assert!(
         found.contains("did you mean `wins-b`?") && found.contains("the same in line "),
         "{found}"

@@ -10,9 +10,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
-use winstorm::explore::{Inquest, RunOptions, run};
-use winstorm::measure::{RunResult, Verdict, mentions};
-use winstorm::scenario::{Plan, load_file, schema};
+use winstorm_explore::{Inquest, RunOptions, run};
+use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
+use winstorm_scenario::{Plan, load_file, schema};
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/planted.md";
@@ -49,7 +49,8 @@ fn catalogue() -> BTreeMap<String, CatalogueEntry> {
 }
 
 fn run_with(planted: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) {
-    let plan = load_file(Path::new(scenario), &[format!("vary.planted={planted}")]);
+    let plan =
+        load_file(&winstorm::plugins(), Path::new(scenario), &[format!("vary.planted={planted}")]);
     let plan = Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")));
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run(scenario, &plan, options).expect("the plan makes a world");
@@ -66,7 +67,7 @@ fn switches(schema: &Value) -> BTreeSet<String> {
 
 #[test]
 fn the_catalogue_has_every_switch_and_no_other() {
-    let schema = serde_json::from_str(&schema()).expect("the schema is JSON");
+    let schema = serde_json::from_str(&schema(&winstorm::plugins())).expect("the schema is JSON");
     assert_eq!(switches(&schema), catalogue().into_keys().collect());
 }
 
@@ -75,7 +76,8 @@ fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
     let all = catalogue();
     for (name, it) in &all {
         let served = all.values().filter(|other| other.scenario == it.scenario).count();
-        let plan = load_file(Path::new(&it.scenario), &[]).expect("the scenario is sound");
+        let plan = load_file(&winstorm::plugins(), Path::new(&it.scenario), &[])
+            .expect("the scenario is sound");
         assert!(served >= 5 && plan.swarm.is_some(), "{} serves {served}", it.scenario);
         assert!((1..=1000).contains(&it.seed) && (1..=3).contains(&it.step.len()), "{name}");
     }

@@ -2,15 +2,15 @@
 //! opens, holds exactly what some prefix of the commits wrote, and no version id comes twice.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
-use winstorm::sim::disk::{Disk, DiskLoss, DiskParams};
-use winstorm::wins::{
+use winstorm_base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
+use winstorm_netbios::wins::{
     CommitMode, Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreOp,
     VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
-use winstorm::wire::name_service::compose::{self, Claim};
-use winstorm::wire::name_service::{NamePacket, NbFlags, NodeType, Rcode};
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const FILE: &str = "wins.db";
 const TEAR_SEEDS: u64 = 4;

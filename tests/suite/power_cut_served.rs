@@ -18,16 +18,16 @@ use judge::{judge, judge_left};
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
-use winstorm::sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
-use winstorm::wins::{
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_netbios::wins::{
     CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
     RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
     WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
-use winstorm::wire::name_service::compose::{self, Claim};
-use winstorm::wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, Rcode};
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const SUBJECT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const PARTNER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
@@ -473,7 +473,7 @@ impl World {
     }
 }
 
-fn chance(address: Ipv4Addr) -> winstorm::base::Stream {
+fn chance(address: Ipv4Addr) -> winstorm_base::Stream {
     Streams::new(1).stream(&format!("host/{address}/wins"))
 }
 

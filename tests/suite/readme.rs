@@ -8,10 +8,10 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::RunResult;
-use winstorm::report::{Extras, Style, charts, text};
-use winstorm::scenario::{load_file, load_sweep};
+use winstorm_explore::{RunOptions, run};
+use winstorm_report::{Extras, Style, charts, text};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::{load_file, load_sweep};
 
 const README: &str = "README.md";
 const REFRESH: &str = "WINSTORM_REFRESH_README";
@@ -20,7 +20,8 @@ const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 
 /// What the program prints for a scenario: the verdict, then the sections with these headings.
 fn printed(file: &str, sections: &[&str]) -> String {
-    let plan = load_file(Path::new(file), &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
+        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a world");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
     let all = text(&result, &Extras::default(), Style::PLAIN);
@@ -135,7 +136,8 @@ fn commands_of_the_readme_are_understood() {
             let pairs = options.windows(2).filter(|pair| pair[0] == name);
             pairs.map(|pair| pair[1].to_string()).collect()
         };
-        let loaded = load_sweep(Path::new(file), &given("--set"), &given("--vary"));
+        let loaded =
+            load_sweep(&winstorm::plugins(), Path::new(file), &given("--set"), &given("--vary"));
         assert!(loaded.is_ok(), "{words:?}: {}", loaded.err().expect("mistakes"));
         seen += 1;
     }

@@ -14,9 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use winstorm::traffic::{Captured, TcpFlow, read_capture};
-use winstorm::wire::replication::FrameReader;
-use winstorm::wire::{datagram, name_service, replication};
+use winstorm_browser::wire::datagram;
+use winstorm_import::traffic::{TcpFlow, read_capture};
+use winstorm_netbios::wire::replication;
+use winstorm_netbios::wire::replication::FrameReader;
+use winstorm_wire::{Captured, name_service};
 
 const FOLDER: &str = "WINSTORM_CAPTURES";
 /// The packets that are ours to read, as tshark finds them.

@@ -5,10 +5,12 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::Arc;
-use winstorm::explore::{self, RunOptions};
-use winstorm::measure::Verdict;
-use winstorm::registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
-use winstorm::scenario::{HostRef, Plan, load_file};
+use winstorm_explore::RunOptions;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{HostRef, Plan, load_file};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
 
@@ -50,17 +52,20 @@ impl Folder {
     }
 
     fn plan(&self) -> Arc<Plan> {
-        let plan = load_file(&self.0.path().join("case.toml"), &[]);
+        let plan = load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[]);
         Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")))
     }
 
     fn mistakes(&self) -> String {
-        load_file(&self.0.path().join("case.toml"), &[]).expect_err("mistakes").to_string()
+        load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[])
+            .expect_err("mistakes")
+            .to_string()
     }
 
     /// Runs it and wants every expectation to hold.
     fn holds(&self) {
-        let result = explore::run("case", &self.plan(), RunOptions::default()).expect("a world");
+        let result =
+            winstorm_explore::run("case", &self.plan(), RunOptions::default()).expect("a world");
         assert!(!result.expectations.is_empty());
         for expectation in &result.expectations {
             assert_eq!(expectation.verdict, Verdict::Pass, "{expectation:?}");
@@ -197,7 +202,7 @@ fn what_a_file_sets_counts_at_a_client() {
     let nbt = plan.nbt_of(HostRef(1)).expect("a client");
     assert_eq!(nbt.profile.server_timeout.nanos(), 1_000_000_000);
     assert_eq!(nbt.profile.broadcast_tries, 5);
-    assert_eq!(nbt.node_type, winstorm::wire::name_service::NodeType::P);
+    assert_eq!(nbt.node_type, winstorm_wire::name_service::NodeType::P);
     assert_eq!(nbt.server_addresses, ["10.0.0.2".parse::<std::net::Ipv4Addr>().unwrap()]);
     let note = "desk.reg:6: `EnableDns` is not modelled: it is kept, and nothing follows it";
     assert_eq!(notes(&plan), [note]);

@@ -3,9 +3,9 @@
 use crate::lab::REGRESSIONS;
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{Fingerprint, RunOptions, run};
-use winstorm::measure::Verdict;
-use winstorm::scenario::{Plan, load, load_file};
+use winstorm_explore::{Fingerprint, RunOptions, run};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{Plan, load, load_file};
 
 /// The fingerprint of the first failure; `None` if everything holds.
 pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
@@ -34,10 +34,15 @@ fn each_passes_and_fails_only_by_what_is_planted() {
     };
     for path in paths {
         let (name, text) = (path.display(), std::fs::read_to_string(&path).expect("a text"));
-        let plan = Arc::new(load_file(&path, &[]).unwrap_or_else(|all| panic!("{all}")));
+        let plan = Arc::new(
+            load_file(&winstorm::plugins(), &path, &[]).unwrap_or_else(|all| panic!("{all}")),
+        );
         let sound = Some(weeded(&text)).filter(|weeded| *weeded != text);
         let sound = sound.map(|text| {
-            Arc::new(load("weeded", &text, &[], &read).unwrap_or_else(|all| panic!("{all}")))
+            Arc::new(
+                load(&winstorm::plugins(), "weeded", &text, &[], &read)
+                    .unwrap_or_else(|all| panic!("{all}")),
+            )
         });
         let others = if text.contains("\nseed = ") { 0 } else { 2 };
         for seed in plan.seed..=plan.seed + others {

@@ -3,14 +3,14 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
-use winstorm::wins::{
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm_netbios::wins::{
     NameKind, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState, StreamId,
     VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsVersion,
 };
-use winstorm::wire::name_service::compose::{self, Claim};
-use winstorm::wire::name_service::{NamePacket, NbFlags, NodeType, Opcode};
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType, Opcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const DELAY: SimDuration = SimDuration::from_millis(10);
 const START_APART: SimDuration = SimDuration::from_secs(7);
@@ -300,8 +300,8 @@ fn client(host: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 9, 0, host)
 }
 
-fn entry(address: Ipv4Addr) -> winstorm::wire::name_service::NbEntry {
-    winstorm::wire::name_service::NbEntry { flags: NbFlags::new(false, NodeType::H), address }
+fn entry(address: Ipv4Addr) -> winstorm_wire::name_service::NbEntry {
+    winstorm_wire::name_service::NbEntry { flags: NbFlags::new(false, NodeType::H), address }
 }
 
 fn w2k() -> WinsProfile {

@@ -4,15 +4,15 @@ mod sample;
 
 use std::io::Write;
 use std::path::Path;
-use winstorm::base::SimDuration;
-use winstorm::measure::{FaultSpan, RunResult, Series, Verdict};
-use winstorm::report::{self, Extras, Folder, Style};
+use winstorm_base::SimDuration;
+use winstorm_report::{Extras, Folder, Style};
+use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
 
 #[test]
 fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     let extras =
         Extras { wall_s: Some(1.2), files: vec!["out/report.html".into()], ..Extras::default() };
-    let text = report::text(&sample::failover(), &extras, Style::PLAIN);
+    let text = winstorm_report::text(&sample::failover(), &extras, Style::PLAIN);
     insta::assert_snapshot!(text, @r"
     FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s · digest 001a2b3c4d5e6f70
 
@@ -48,14 +48,14 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
 fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_characters() {
     for width in [60, 80, 100] {
         let style = Style { colour: false, width };
-        let text = report::text(&sample::failover(), &Extras::default(), style);
+        let text = winstorm_report::text(&sample::failover(), &Extras::default(), style);
         // A command that is broken cannot be pasted.
         for line in text.lines().filter(|line| !line.starts_with("again")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
             assert!(!line.chars().any(char::is_control), "{line:?}");
         }
     }
-    let coloured = report::text(
+    let coloured = winstorm_report::text(
         &sample::failover(),
         &Extras::default(),
         Style { colour: true, ..Style::PLAIN },
@@ -70,14 +70,14 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
     run.scenario = "a b'; rm -rf x.toml".into();
     run.overrides = vec!["host.wins-a.wins={ pull = 1 }".into()];
     run.faults[0].name = "</svg><b>&".into();
-    let text = report::text(&run, &Extras::default(), Style::PLAIN);
+    let text = winstorm_report::text(&run, &Extras::default(), Style::PLAIN);
     assert!(!text.contains('\u{1b}'));
     let again = r"again  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
     assert!(text.contains(again), "{text}");
-    let page = report::page(&run, None, &report::charts(&run));
+    let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     assert!(!page.contains("<script") && !page.contains("</svg><b>"));
     assert!(page.contains("&lt;script&gt;"));
-    for chart in report::charts(&run) {
+    for chart in winstorm_report::charts(&run) {
         well_formed(&chart.svg());
     }
 }
@@ -86,7 +86,7 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
 fn the_json_has_the_keys_that_were_promised() {
     let run = sample::failover();
     let json: serde_json::Value =
-        serde_json::from_str(&report::json(&run, Some(1.5))).expect("one JSON object");
+        serde_json::from_str(&winstorm_report::json(&run, Some(1.5))).expect("one JSON object");
     assert_eq!(json["scenario"], "scenarios/wins/primary-failover.toml");
     assert_eq!(json["seed"], 1);
     assert_eq!(json["digest"], "001a2b3c4d5e6f70");
@@ -130,8 +130,8 @@ fn well_formed(svg: &str) {
 #[test]
 fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
     let run = sample::failover();
-    let charts = report::charts(&run);
-    let names: Vec<&str> = charts.iter().map(report::Chart::name).collect();
+    let charts = winstorm_report::charts(&run);
+    let names: Vec<&str> = charts.iter().map(winstorm_report::Chart::name).collect();
     assert_eq!(
         names,
         [
@@ -156,8 +156,8 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
 
 #[test]
 fn the_same_result_gives_the_same_bytes() {
-    let once = report::render_all(&sample::failover(), None, None);
-    let twice = report::render_all(&sample::failover(), None, None);
+    let once = winstorm_report::render_all(&sample::failover(), None, None);
+    let twice = winstorm_report::render_all(&sample::failover(), None, None);
     assert!(once == twice);
 }
 
@@ -171,8 +171,8 @@ fn odd_runs_are_drawn_without_panics() {
         points,
     };
     let mut run = RunResult { sim_time: SimDuration::ZERO, ..RunResult::default() };
-    assert!(report::charts(&run).is_empty());
-    let _ = report::text(&run, &Extras::default(), Style { colour: true, width: 1 });
+    assert!(winstorm_report::charts(&run).is_empty());
+    let _ = winstorm_report::text(&run, &Extras::default(), Style { colour: true, width: 1 });
     run.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
     run.series.push(odd(vec![(0.0, 0.0)], false));
     run.series.extend((0..40).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
@@ -182,7 +182,7 @@ fn odd_runs_are_drawn_without_panics() {
             FaultSpan { name, from: f64::from(i), until: f64::from(i), ..FaultSpan::default() }
         })
         .collect();
-    for chart in report::charts(&run) {
+    for chart in winstorm_report::charts(&run) {
         assert!(chart.name().chars().all(|c| c.is_ascii_alphanumeric() || c == '-'));
         well_formed(&chart.svg());
         assert!(!chart.png().is_empty());
@@ -192,7 +192,7 @@ fn odd_runs_are_drawn_without_panics() {
 #[test]
 fn the_page_is_one_file_with_everything_in_it() {
     let run = sample::failover();
-    let page = report::page(&run, None, &report::charts(&run));
+    let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     for part in [
         "FAIL",
         "NOT JUDGED",
@@ -224,7 +224,7 @@ fn names_in(dir: &Path) -> Vec<String> {
 fn an_output_folder_gets_every_file_and_nothing_else() {
     let dir = tempfile::tempdir().expect("a folder");
     let out = dir.path().join("deep/out");
-    let paths = report::write_all(&out, &sample::failover(), Some(1.0)).expect("written");
+    let paths = winstorm_report::write_all(&out, &sample::failover(), Some(1.0)).expect("written");
     assert!(paths.iter().all(|p| p.is_file()));
     assert_eq!(
         names_in(&out),
@@ -247,7 +247,7 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
         paths.len(),
         "the list itself is not named"
     );
-    report::write_all(&out, &sample::failover(), Some(2.0)).expect("written over");
+    winstorm_report::write_all(&out, &sample::failover(), Some(2.0)).expect("written over");
 }
 
 #[test]
@@ -256,8 +256,8 @@ fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
     let file = dir.path().join("taken");
     std::fs::write(&file, "mine").expect("written");
     for out in [file.clone(), file.join("below")] {
-        let error =
-            report::write_all(&out, &sample::failover(), None).expect_err("a file is there");
+        let error = winstorm_report::write_all(&out, &sample::failover(), None)
+            .expect_err("a file is there");
         assert!(error.to_string().contains("taken"), "{error}");
     }
     assert_eq!(std::fs::read_to_string(&file).expect("still there"), "mine");
@@ -273,7 +273,8 @@ fn a_read_only_folder_is_an_error_and_gets_no_file() {
         eprintln!("skipped: this user may write into read-only folders");
         return;
     }
-    let error = report::write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
+    let error =
+        winstorm_report::write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
     assert_eq!(error.path, dir.path());
     assert!(names_in(dir.path()).is_empty());
 }
@@ -315,7 +316,8 @@ fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones() {
         .replace(&[("summary.json".to_string(), b"old".to_vec())], Vec::new())
         .expect("and for this");
     drop(folder);
-    let error = report::write_all(out, &sample::failover(), None).expect_err("64 KB are too few");
+    let error =
+        winstorm_report::write_all(out, &sample::failover(), None).expect_err("64 KB are too few");
     assert_eq!(error.reason.kind(), std::io::ErrorKind::StorageFull, "{error}");
     assert_eq!(std::fs::read_to_string(out.join("summary.json")).expect("still there"), "old");
     let left: Vec<String> = names_in(out).into_iter().filter(|n| n != "charts").collect();
@@ -341,7 +343,7 @@ fn a_pending_file_appears_only_when_committed() {
 
 #[test]
 fn the_timeline_tells_faults_and_moments_in_order() {
-    insta::assert_snapshot!(report::timeline(&sample::failover()), @r"
+    insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
     00:00:30      desk-1   first name registered
     09:00:00      fault    power cut of wins-a: begins
     09:00:04.500  desk-17  gives wins-a up, asks wins-b
@@ -356,5 +358,7 @@ fn the_verdict_of_a_run_is_the_worst_of_its_expectations() {
     let mut run = sample::failover();
     assert_eq!(run.verdict(), Verdict::Fail);
     run.expectations.retain(|e| e.verdict != Verdict::Fail);
-    assert!(report::text(&run, &Extras::default(), Style::PLAIN).starts_with("NOT JUDGED  "));
+    assert!(
+        winstorm_report::text(&run, &Extras::default(), Style::PLAIN).starts_with("NOT JUDGED  ")
+    );
 }

@@ -3,19 +3,20 @@
 use crate::lab;
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::report::{self, Extras, Style};
-use winstorm::scenario::{SMALL, load_file};
+use winstorm_explore::{RunOptions, run};
+use winstorm_report::{Extras, Style};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{SMALL, load_file};
 
 fn result(file: &str, overrides: &[&str], is_alone: bool) -> RunResult {
     let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
-    let plan = load_file(Path::new(file), &overrides).unwrap_or_else(|why| panic!("{why}"));
+    let plan = load_file(&winstorm::plugins(), Path::new(file), &overrides)
+        .unwrap_or_else(|why| panic!("{why}"));
     run(file, &Arc::new(plan), RunOptions { is_alone, ..RunOptions::default() }).expect("a world")
 }
 
 fn summary(result: &RunResult) -> String {
-    report::text(result, &Extras::default(), Style::PLAIN)
+    winstorm_report::text(result, &Extras::default(), Style::PLAIN)
 }
 
 #[test]
@@ -77,7 +78,7 @@ host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
     assert!(quick.remarks.is_empty() && lab::figure(&quick, "wins.waits_for_version") == 0.0);
     assert!(lab::figure(&slow, "wins.waits_for_version") > 0.0);
     assert!(summary(&slow).contains("wins: out of version ids until"), "{}", summary(&slow));
-    assert!(report::json(&slow, None).contains("out of version ids"));
+    assert!(winstorm_report::json(&slow, None).contains("out of version ids"));
 }
 
 #[test]
@@ -96,7 +97,7 @@ step = [{{ at = "5min", {step} }}, {{ at = "6min", stop_wins = "wins-1" }}{}]
             if announces { r#", { at = "7min", start_wins = "wins-1" }"# } else { "" }
         ));
         let mut wake_ups = 0;
-        let mut at_end = |world: &winstorm::sim::World| wake_ups = world.wake_ups();
+        let mut at_end = |world: &winstorm_sim::World| wake_ups = world.wake_ups();
         run("", &plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() })
             .expect("a run");
         wake_ups

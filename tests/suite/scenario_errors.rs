@@ -4,7 +4,7 @@
 //! instead. Tools may read `file:line:column` from the second line.
 
 use proptest::prelude::*;
-use winstorm::scenario::{load, load_file};
+use winstorm_scenario::{load, load_file};
 
 /// Files that are damaged at random.
 const SHIPPED: [&str; 5] = [
@@ -39,7 +39,7 @@ fn read_file(name: &str) -> Result<String, String> {
 #[track_caller]
 fn expect(text: &str, overrides: &[&str], expected: &str) {
     let overrides: Vec<String> = overrides.iter().map(|o| (*o).to_string()).collect();
-    let found = match load("case.toml", text, &overrides, &read_file) {
+    let found = match load(&winstorm::plugins(), "case.toml", text, &overrides, &read_file) {
         Ok(_) => "no mistake".to_string(),
         Err(mistakes) => mistakes.to_string(),
     };
@@ -56,14 +56,19 @@ fn expect_added(added: &str, expected: &str) {
 fn a_service_of_hosts_that_could_not_be_made_is_no_further_mistake() {
     for name in ["office", "'pc-{2..1}'"] {
         let text = format!("{BASE}host.{name} = {{ on = 'office', dhcp = true }}");
-        assert_eq!(load("case.toml", &text, &[], &read_file).expect_err(name).len(), 1);
+        assert_eq!(
+            load(&winstorm::plugins(), "case.toml", &text, &[], &read_file).expect_err(name).len(),
+            1
+        );
     }
 }
 
 #[cfg(unix)]
 #[test]
 fn a_file_without_an_end_is_a_mistake() {
-    let said = |path: &std::path::Path| load_file(path, &[]).expect_err("no plan").to_string();
+    let said = |path: &std::path::Path| {
+        load_file(&winstorm::plugins(), path, &[]).expect_err("no plan").to_string()
+    };
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("case.toml");
     for added in [
@@ -95,7 +100,8 @@ fn labels_that_measures_cannot_tell_apart_are_refused() {
         (fault("!?"), "a label needs a letter or a digit"),
         (vary.to_string(), "`design` has an alternative `as it is` already"),
     ] {
-        let mistakes = load("case.toml", &format!("{BASE}{added}"), &[], &read_file);
+        let mistakes =
+            load(&winstorm::plugins(), "case.toml", &format!("{BASE}{added}"), &[], &read_file);
         let found = mistakes.expect_err(&added).to_string();
         assert!(found.contains(said), "{added}\n{found}");
     }
@@ -1415,7 +1421,7 @@ proptest! {
             }
         }
         let text = String::from_utf8_lossy(&bytes);
-        match load(file, &text, &[], &read_file) {
+        match load(&winstorm::plugins(), file, &text, &[], &read_file) {
             Ok(plan) => prop_assert!(!plan.duration.is_zero()),
             Err(mistakes) => {
                 prop_assert!(!mistakes.is_empty());

@@ -3,7 +3,7 @@
 use crate::lab::{REFUSED, shipped_scenarios};
 use std::collections::BTreeSet;
 use std::path::Path;
-use winstorm::scenario::load_file;
+use winstorm_scenario::load_file;
 
 #[test]
 fn every_shipped_scenario_loads() {
@@ -18,7 +18,8 @@ fn every_shipped_scenario_loads() {
         if path == Path::new(REFUSED) {
             continue;
         }
-        let plan = load_file(&path, &[]).unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"));
+        let plan = load_file(&winstorm::plugins(), &path, &[])
+            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"));
         assert!(!plan.story.is_empty(), "{} tells no story", path.display());
         assert!(!plan.expects.is_empty(), "{} expects nothing", path.display());
     }
@@ -26,7 +27,9 @@ fn every_shipped_scenario_loads() {
 
 #[test]
 fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
-    let mistakes = load_file(Path::new(REFUSED), &[]).expect_err("it is refused").to_string();
+    let mistakes = load_file(&winstorm::plugins(), Path::new(REFUSED), &[])
+        .expect_err("it is refused")
+        .to_string();
     let told = [
         "WINS is no resource of an NT 4.0 cluster",
         "does not support WINS, DHCP or DNS (Q174956)",

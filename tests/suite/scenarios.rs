@@ -9,9 +9,9 @@ use crate::lab::digests::{Outcome, Run, compare, events_of, on_two_threads, refr
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm::explore::{RunOptions, run};
-use winstorm::measure::{RunResult, Verdict, catalogue};
-use winstorm::scenario::{Plan, SMALL, load_file};
+use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Plan, SMALL, load_file};
 
 /// Scenarios with more events run a second time only in an optimized build.
 const EVENTS_TWICE_MAX: u64 = 2_000;
@@ -43,7 +43,7 @@ fn once(name: &str, plan: &Arc<Plan>) -> RunResult {
 /// The sizes in which a scenario is run here, each as what its line of `tests/digests.txt` says.
 fn sizes(path: &Path) -> Vec<(PathBuf, &'static str)> {
     // One that does not load is complained about when it is run.
-    let has_small = load_file(path, &[]).is_ok_and(|plan| plan.has_small);
+    let has_small = load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small);
     let whole = (in_full_size() || !has_small && !is_left_out(path)).then_some(END);
     let small = has_small.then_some(SMALL_END);
     whole.into_iter().chain(small).map(|size| (path.to_owned(), size)).collect()
@@ -55,7 +55,7 @@ fn examine(
 ) -> (Vec<String>, Option<(Run, Outcome)>, BTreeSet<&'static str>) {
     let name = path.display().to_string();
     let overrides = if *size == SMALL_END { vec![SMALL.into()] } else { Vec::new() };
-    let plan = match load_file(path, &overrides) {
+    let plan = match load_file(&winstorm::plugins(), path, &overrides) {
         Ok(plan) => Arc::new(plan),
         Err(mistakes) => return (vec![format!("{name}:\n{mistakes}")], None, BTreeSet::new()),
     };
@@ -80,7 +80,7 @@ fn examine(
     }
     let mut recorded = BTreeSet::new();
     for measure in &result.measures {
-        match catalogue::find(&measure.name) {
+        match winstorm::plugins().catalogue().find(&measure.name) {
             Some(definition) if definition.unit == measure.unit => {
                 recorded.insert(definition.name);
             }
@@ -103,7 +103,9 @@ fn every_shipped_scenario_holds_and_is_reproducible() {
         recorded.extend(measures);
     }
     if in_full_size() {
-        let listed = catalogue::all().filter(|definition| !recorded.contains(definition.name));
+        let plugins = winstorm::plugins();
+        let listed =
+            plugins.catalogue().metrics().filter(|definition| !recorded.contains(definition.name));
         wrong.extend(listed.map(|definition| format!("no scenario records {}", definition.name)));
     }
     // Whole runs that this build leaves to others have lines too.

@@ -1,6 +1,7 @@
 //! Hosts with several adapters: what they register, who hears them, and which of their addresses clients use.
 
-use crate::lab::{self, figure, holds, plan, run};
+use crate::lab;
+use crate::lab::{figure, holds, plan, run};
 
 const CARDS: &str = r#"
 title = "a file server with two cards"

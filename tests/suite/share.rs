@@ -3,11 +3,12 @@
 
 use crate::sweep::{contents, expect_code, folder, stderr, stdout, text, winstorm};
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs;
+use std::fs::File;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
-use winstorm::base::hash_bytes;
+use winstorm_base::hash_bytes;
 
 /// So small that a thousand runs take seconds without optimisation; and it fails on some seeds.
 const TINY: &str = r#"title = "a short outage"
@@ -519,8 +520,9 @@ fn a_comment_is_no_other_scenario() {
             fs::read_to_string(format!("scenarios/{shipped}.toml")).expect("it is shipped");
         let plans = ["", "# Edited while the sweep runs.\n"].map(|comment| {
             fs::write(&place.file, format!("{comment}{scenario}")).expect("written");
-            let plan = winstorm::scenario::load_sweep(&place.file, &[], &[]).expect("a scenario");
-            let options = winstorm::explore::SweepOptions {
+            let plan = winstorm_scenario::load_sweep(&winstorm::plugins(), &place.file, &[], &[])
+                .expect("a scenario");
+            let options = winstorm_explore::SweepOptions {
                 enough: None,
                 scenario: "",
                 overrides: &[],
@@ -530,7 +532,7 @@ fn a_comment_is_no_other_scenario() {
                 threads: 1,
                 stopped: &|| false,
             };
-            winstorm::explore::begin_sweep(&plan, &options).expect("a sweep").combinations[0].plan
+            winstorm_explore::begin_sweep(&plan, &options).expect("a sweep").combinations[0].plan
         });
         assert_eq!(plans[0], plans[1], "{shipped}");
     }

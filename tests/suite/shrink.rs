@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use winstorm::explore::{RunOptions, ShrinkOptions, TriedChange, run, shrink};
-use winstorm::scenario::{Plan, load_file};
+use winstorm_explore::{RunOptions, ShrinkOptions, TriedChange, run, shrink};
+use winstorm_scenario::{Plan, load_file};
 
 /// Desks find a file server by broadcast; the rest has nothing to do with that.
 const OFFICE: &str = r#"
@@ -56,7 +56,10 @@ impl Workshop {
     }
 
     fn plan(&self, file: &str) -> Arc<Plan> {
-        Arc::new(load_file(&self.path(file), &[]).unwrap_or_else(|all| panic!("{all}")))
+        Arc::new(
+            load_file(&winstorm::plugins(), &self.path(file), &[])
+                .unwrap_or_else(|all| panic!("{all}")),
+        )
     }
 
     /// What the command says, which must end with this code.

@@ -3,14 +3,14 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use winstorm::base::{Outbox, WallTime};
-use winstorm::serve::{StoreFile, journal_path, restore};
-use winstorm::wins::{
+use winstorm_base::{Outbox, WallTime};
+use winstorm_netbios::wins::{
     Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, Salvaged, StoreError,
     StoreOp, StoreOptions, VERSION_JUMP, VersionId, WinsOutput, WinsStore, salvage,
 };
-use winstorm::wire::name_service::NodeType;
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_serve::{StoreFile, journal_path, restore};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 1);
 

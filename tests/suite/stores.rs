@@ -3,11 +3,11 @@
 
 use crate::lab;
 use std::net::Ipv4Addr;
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
-use winstorm::nameserver::world::SimulatedStore;
-use winstorm::sim::disk::{Disk, DiskLoss, DiskParams};
-use winstorm::wins::*;
-use winstorm::wire::ScopeId;
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm_netbios::nameserver::model::SimulatedStore;
+use winstorm_netbios::wins::*;
+use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
+use winstorm_wire::ScopeId;
 
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
@@ -259,12 +259,12 @@ fn a_scenario_chooses_the_store_and_a_cluster_has_the_file() {
     let file = "scenarios/cluster/replicate-or-cluster.toml";
     let text = std::fs::read_to_string(file).expect("it is shipped");
     let text = text.replace("server\" = { ", "server\" = { store = \"table\", ");
-    let refused =
-        winstorm::scenario::load(
-            file,
-            &text,
-            &["vary.design=both".into()],
-            &|_| Err(String::new()),
-        );
+    let refused = winstorm_scenario::load(
+        &winstorm::plugins(),
+        file,
+        &text,
+        &["vary.design=both".into()],
+        &|_| Err(String::new()),
+    );
     assert!(refused.is_err_and(|why| why.to_string().contains("hand the database's file")));
 }

@@ -4,7 +4,7 @@ use crate::cli::{expect_code, stderr, stdout};
 use crate::lab::{figure, run_seed};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use winstorm::measure::{FaultSpan, RunResult, Verdict};
+use winstorm_scenario::metrics::{FaultSpan, RunResult, Verdict};
 
 fn pair(swarm: &str) -> String {
     format!(
@@ -116,8 +116,10 @@ fn what_a_swarm_cannot_mean_is_refused() {
         (pair("").replace("\"heal\"", "\"1min\""), "nothing has to converge"),
         (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "only a swarm has families"),
     ] {
-        let mistakes =
-            winstorm::scenario::load("swarm", &text, &[], &|_| Err(String::new())).expect_err(said);
+        let mistakes = winstorm_scenario::load(&winstorm::plugins(), "swarm", &text, &[], &|_| {
+            Err(String::new())
+        })
+        .expect_err(said);
         assert!(mistakes.to_string().contains(said), "{mistakes}");
     }
 }
@@ -170,7 +172,7 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let medians =
         summary["measures"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
     let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
-    let hottest = format!("0.60)\">{}</td>", winstorm::measure::figures::value(highest, "s"));
+    let hottest = format!("0.60)\">{}</td>", winstorm_base::figures::value(highest, "s"));
     let maps = section("Heat maps: swarm.odds and swarm.heal_at");
     assert!(maps.contains(&hottest), "{hottest} in {maps}");
     assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");

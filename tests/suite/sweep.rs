@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use winstorm::report::{Extras, Style, read_sweep, sweep_text};
+use winstorm_report::{Extras, Style, read_sweep, sweep_text};
 
 /// A desk looks a file server up while its WINS server is down for a while: on some seeds too late to be
 /// answered as often as expected.
@@ -451,7 +451,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
         assert!(said.contains("nothing is measured under that name"), "{name}: {said}");
     }
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
-    let swept = read_sweep(&read).expect("the sweep");
+    let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
     let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
     let extras = Extras { files: files.map(PathBuf::from).to_vec(), ..Extras::default() };
     for width in [60, 80, 100] {

@@ -5,13 +5,13 @@ use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::{Field, Row, RowAccessor};
 use std::collections::BTreeMap;
 use std::io::Write;
-use winstorm::base::SimDuration;
-use winstorm::measure::distribution::Distribution;
-use winstorm::measure::lookups::TIME;
-use winstorm::measure::sampled::sample;
-use winstorm::measure::sweep::{Combination, Faults, Finished, PROGRAM, Sweep};
-use winstorm::measure::{ExpectationResult, Expected, RunResult, Series, Verdict};
-use winstorm::report::{RowWriter, read_sweep, render_all, sweep_files, take_rows};
+use winstorm_base::SimDuration;
+use winstorm_report::{RowWriter, read_sweep, render_all, sweep_files, take_rows};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::lookups::TIME;
+use winstorm_scenario::metrics::sampled::sample;
+use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished, PROGRAM, Sweep};
+use winstorm_scenario::metrics::{ExpectationResult, Expected, RunResult, Series, Verdict};
 
 const DURATION: SimDuration = SimDuration::from_secs(240);
 
@@ -31,7 +31,7 @@ fn result(seed: u64, times: &[u64]) -> RunResult {
         sim_time: DURATION,
         overrides: vec!["x=1s".into()],
         expectations: vec![ExpectationResult { name, kind, verdict, detail, breach: None }],
-        measures: vec![winstorm::measure::lookups::COUNT.count(&[], time.n as f64), time],
+        measures: vec![winstorm_scenario::metrics::lookups::COUNT.count(&[], time.n as f64), time],
         series: vec![Series { chart, line, unit, steps: true, points: vec![(2.0, 99.5)] }],
         ..RunResult::default()
     }
@@ -55,7 +55,14 @@ fn over(values: &[&str]) -> Sweep {
         faults: Faults::Unknown,
     };
     let combinations = values.iter().map(combination).collect();
-    Sweep::new("t".into(), 1..=3, vec!["x".into()], combinations, vec!["it holds".into()])
+    Sweep::new(
+        winstorm::plugins().catalogue().clone(),
+        "t".into(),
+        1..=3,
+        vec!["x".into()],
+        combinations,
+        vec!["it holds".into()],
+    )
 }
 
 /// Its runs pass, fail, and end in a panic; and the rows that it wrote as they came.
@@ -209,7 +216,10 @@ fn rows_keep_everything_and_damaged_ones_are_refused() {
     assert_eq!(resumed, sweep);
     let files = sweep_files(&sweep, &[], &[]);
     let text = std::str::from_utf8(bytes(&files, "rows.jsonl")).expect("text");
-    let read = |text: &str| read_sweep(&|_| Ok(text.to_string())).map_err(|e| e.to_string());
+    let read = |text: &str| {
+        read_sweep(winstorm::plugins().catalogue(), &|_| Ok(text.to_string()))
+            .map_err(|e| e.to_string())
+    };
     assert_eq!(read(text), Ok(sweep));
     assert_eq!(read(&text[..text.len() - 9]), Err("rows.jsonl: line 4 is no run".into()));
     for list in ["\"bins\":[", "\"numbers\":["] {

@@ -5,9 +5,9 @@ use serde_json::Value;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use winstorm::serve::{StoreFile, time_of_day};
-use winstorm::wins::WinsStore;
-use winstorm::wire::name_service::Rcode;
+use winstorm_netbios::wins::WinsStore;
+use winstorm_serve::{StoreFile, time_of_day};
+use winstorm_wire::name_service::Rcode;
 
 /// Where connections come from that choose no address.
 const HERE: &str = "127.0.0.1";
@@ -67,7 +67,7 @@ fn in_the_old_place_records_keep_owner_and_version_and_the_partner_goes_on() {
     let store = StoreFile::open(&third.store()).and_then(WinsStore::open).expect("closed");
     let records = store.load().expect("whole").records;
     let early = records.iter().find(|it| it.name.to_string() == "EARLY<20>").expect("kept");
-    let hour = winstorm::base::SimDuration::from_secs(3600);
+    let hour = winstorm_base::SimDuration::from_secs(3600);
     assert!(early.stamp <= time_of_day() + hour, "it ages as a replica would");
 }
 

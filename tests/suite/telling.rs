@@ -1,21 +1,25 @@
 //! A run says what it knows: whom a fault hit, what operators did and what came of it, how many packets were
 //! stopped, and on which day.
 
-use crate::lab::{self, ONE_SERVER, SITES, run, run_seed};
+use crate::lab;
+use crate::lab::{ONE_SERVER, SITES, run, run_seed};
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::explore::{self, RunOptions, TraceLine};
-use winstorm::measure::{By, RunResult};
-use winstorm::report::{self, Extras, Style};
-use winstorm::scenario::load_file;
+use winstorm_explore::{RunOptions, TraceLine};
+use winstorm_report::{Extras, Style};
+use winstorm_scenario::load_file;
+use winstorm_scenario::metrics::{By, RunResult};
 
 /// Everything that people and programs read of a result, by name.
 fn shown(result: &RunResult) -> [(&'static str, String); 4] {
     [
-        ("terminal", report::text(result, &Extras::default(), Style { colour: false, width: 400 })),
-        ("timeline", report::timeline(result)),
-        ("page", report::page(result, None, &report::charts(result))),
-        ("JSON", report::json(result, None)),
+        (
+            "terminal",
+            winstorm_report::text(result, &Extras::default(), Style { colour: false, width: 400 }),
+        ),
+        ("timeline", winstorm_report::timeline(result)),
+        ("page", winstorm_report::page(result, None, &winstorm_report::charts(result))),
+        ("JSON", winstorm_report::json(result, None)),
     ]
 }
 
@@ -36,7 +40,7 @@ fn a_drawn_victim_is_named_everywhere_and_measures_keep_their_names() {
         for (where_, text) in shown(&result) {
             assert!(text.contains(&victim), "{victim} is not in the {where_}:\n{text}");
         }
-        let chart = report::charts(&result).remove(0).svg();
+        let chart = winstorm_report::charts(&result).remove(0).svg();
         assert!(chart.contains(&format!("outage ({victim})")), "the shade says whom it hit");
         assert!(result.measures.iter().any(|m| m.name == "fault.outage.messages_spent"));
         hit.push(victim);
@@ -186,13 +190,15 @@ scavenge = { server = "wins" }
 #[test]
 fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
     let path = Path::new("scenarios/basics/roaming.toml");
-    let plan = Arc::new(load_file(path, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}")));
+    let plan = Arc::new(
+        load_file(&winstorm::plugins(), path, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}")),
+    );
     let mut said = Vec::new();
     let mut keep =
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
-    let traced = explore::run("roaming", &plan, options).expect("a world");
-    let plain = explore::run("roaming", &plan, RunOptions::default()).expect("a world");
+    let traced = winstorm_explore::run("roaming", &plan, options).expect("a world");
+    let plain = winstorm_explore::run("roaming", &plan, RunOptions::default()).expect("a world");
     assert_eq!(traced.digest, plain.digest);
     assert_eq!(traced.notable, plain.notable);
     assert!(!steps(&plain).is_empty());
@@ -264,7 +270,7 @@ fn the_epoch_moves_captures_and_timeline_together() {
     let text = format!(
         "epoch = \"1999-12-31\"\n{ONE_SERVER}\n[[step]]\nat = \"1h\"\nscavenge = {{ server = \"wins\" }}\n"
     );
-    assert!(report::timeline(&run(&text)).starts_with("Friday, 1999-12-31\n"));
+    assert!(winstorm_report::timeline(&run(&text)).starts_with("Friday, 1999-12-31\n"));
 }
 
 #[test]

@@ -7,15 +7,18 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
-use winstorm::base::{SimDuration, SimTime};
-use winstorm::explore::{self, ExcerptTaker, RunOptions, TraceLine, packet_in_words};
-use winstorm::net::Postmark;
-use winstorm::scenario::{Plan, load_file};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_explore::{ExcerptTaker, RunOptions, TraceLine, packet_in_words};
+use winstorm_scenario::{Plan, load_file};
+use winstorm_sim::net::Postmark;
 
 const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
 
 fn shipped(name: &str) -> Arc<Plan> {
-    Arc::new(load_file(Path::new(&format!("scenarios/{name}.toml")), &[]).expect("a plan"))
+    Arc::new(
+        load_file(&winstorm::plugins(), Path::new(&format!("scenarios/{name}.toml")), &[])
+            .expect("a plan"),
+    )
 }
 
 fn minutes(n: u64) -> SimTime {
@@ -143,7 +146,7 @@ fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
         let watched =
             RunOptions { until, lanes: true, tracers: vec![&mut keep], ..RunOptions::default() };
         let [a, b] = [watched, RunOptions { until, ..RunOptions::default() }]
-            .map(|it| explore::run(name, &plan, it).expect("a world"));
+            .map(|it| winstorm_explore::run(name, &plan, it).expect("a world"));
         assert!(a.digest == b.digest && a.notable == b.notable, "{name}");
     }
     let wanted = [
@@ -166,7 +169,7 @@ fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
 fn lanes_tell_life_failover_and_owners_by_name() {
     let lane = |plan: &Arc<Plan>, name: &str| {
         let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
-        let lanes = explore::run("lanes", plan, options).expect("a world").lanes;
+        let lanes = winstorm_explore::run("lanes", plan, options).expect("a world").lanes;
         let spans = lanes.into_iter().find(|lane| lane.name == name).expect(name).spans;
         spans.into_iter().map(|span| span.2).collect::<Vec<_>>().join("; ")
     };
@@ -193,7 +196,7 @@ fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
             tracers: vec![&mut taker],
             ..RunOptions::default()
         };
-        explore::run("busy", &plan, options).expect("a world");
+        winstorm_explore::run("busy", &plan, options).expect("a world");
         Vec::from_iter(
             taker.finish().into_iter().flat_map(|excerpt| excerpt.rows).map(|row| row.0.at),
         )

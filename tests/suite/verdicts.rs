@@ -1,11 +1,12 @@
 //! Verdicts and stories that read true: what must never be is not told as done, nothing is green that nobody
 //! judged, a failure says what was found, and what cannot happen is not told as if it had.
 
-use crate::lab::{self, figure, run, verdict};
-use winstorm::explore::{self, RunOptions, TraceLine};
-use winstorm::measure::{RunResult, Verdict};
-use winstorm::report::{self, Extras, Style};
-use winstorm::scenario::load;
+use crate::lab;
+use crate::lab::{figure, run, verdict};
+use winstorm_explore::{RunOptions, TraceLine};
+use winstorm_report::{Extras, Style};
+use winstorm_scenario::load;
+use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A server, a file server and a desk that looks it up every minute.
 const OFFICE: &str = r#"
@@ -29,7 +30,7 @@ fn office(more: &str) -> RunResult {
 }
 
 fn terminal(result: &RunResult) -> String {
-    report::text(result, &Extras::default(), Style { colour: false, width: 400 })
+    winstorm_report::text(result, &Extras::default(), Style { colour: false, width: 400 })
 }
 
 fn expect(kind: &str, condition: &str) -> String {
@@ -55,9 +56,9 @@ fn what_must_never_be_is_not_told_as_if_it_were() {
     assert_eq!(verdict(&result, "the desk loses its name"), Verdict::Pass);
     let text = terminal(&result);
     assert!(text.contains("pass  never: the desk loses its name  "), "{text}");
-    let page = report::page(&result, None, &[]);
+    let page = winstorm_report::page(&result, None, &[]);
     assert!(page.contains("<td>never: the desk loses its name</td>"), "{page}");
-    let json = report::json(&result, None);
+    let json = winstorm_report::json(&result, None);
     assert!(json.contains(r#"{"name":"the desk loses its name","kind":"never","#), "{json}");
 }
 
@@ -85,9 +86,9 @@ fn what_a_stopped_run_has_not_seen_to_the_end_is_open() {
         "{OFFICE}[[expect]]\nalways = \"share\"\nlookup_success = {{ at_least = \"100%\" }}\n\
          [[expect]]\nalways = \"few\"\nmeasure = {{ name = \"net.packets\", at_most = 9999 }}\n"
     );
-    let until = Some(winstorm::base::SimTime(3_600_000_000_000));
+    let until = Some(winstorm_base::SimTime(3_600_000_000_000));
     let stopped = RunOptions { until, ..RunOptions::default() };
-    let result = explore::run("office", &lab::plan(&text), stopped).expect("a world");
+    let result = winstorm_explore::run("office", &lab::plan(&text), stopped).expect("a world");
     for name in ["share", "few"] {
         assert_eq!(verdict(&result, name), Verdict::NotJudged, "{name}");
         assert_eq!(verdict(&run(&text), name), Verdict::Pass, "{name}");
@@ -124,9 +125,9 @@ measure = { name = "lookup.count", at_most = 50 }
         (22, [NotJudged, NotJudged, Fail, NotJudged]),
         (60, [Pass, Pass, Fail, Pass]),
     ] {
-        let until = Some(winstorm::base::SimTime(minutes * 60_000_000_000));
+        let until = Some(winstorm_base::SimTime(minutes * 60_000_000_000));
         let stopped = RunOptions { until, ..RunOptions::default() };
-        let result = explore::run("office", &lab::plan(text), stopped).expect("a world");
+        let result = winstorm_explore::run("office", &lab::plan(text), stopped).expect("a world");
         let verdicts: Vec<Verdict> = result.expectations.iter().map(|e| e.verdict).collect();
         assert_eq!(verdicts, wanted, "after {minutes} min: {:#?}", result.expectations);
     }
@@ -210,7 +211,7 @@ fn a_stale_answer_is_one_in_every_figure() {
 fn an_event_that_no_machine_writes_is_a_mistake() {
     let refused = |condition: &str| {
         let text = format!("{OFFICE}[[expect]]\nnever = \"it\"\n{condition}\n");
-        let plan = load("office", &text, &[], &|_| Err("no file".into()));
+        let plan = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()));
         plan.expect_err(condition).to_string()
     };
     let told = refused("event_logged = { id = 9999 }");
@@ -274,7 +275,7 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
     let mut keep =
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
-    let result = explore::run("office", &lab::plan(&text), options).expect("a world");
+    let result = winstorm_explore::run("office", &lab::plan(&text), options).expect("a world");
     for moment in ["again (files): begins", "again (files): over"] {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
@@ -316,7 +317,8 @@ fn a_broken_condition_says_what_was_found() {
 fn values_of_a_host_without_a_registry_are_a_mistake() {
     let value = "registry_value = { on = \"desk\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
-    let told = load("office", &text, &[], &|_| Err("no file".into())).expect_err("it is refused");
+    let told = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()))
+        .expect_err("it is refused");
     assert!(told.to_string().contains("`desk` has no registry"), "{told}");
 }
 

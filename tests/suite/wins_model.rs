@@ -8,13 +8,13 @@
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
-use winstorm::wins::*;
-use winstorm::wire::name_service::compose::{self, Claim, Responder};
-use winstorm::wire::name_service::{
-    Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, peek,
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_netbios::wins::*;
+use winstorm_wire::name_service::compose::{Claim, Responder};
+use winstorm_wire::name_service::{
+    Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose, peek,
 };
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 1);
 const NAMES: [&str; 6] = ["A", "B", "W#1E", "D#1C", "D#1B", "M#1D"];

@@ -8,14 +8,12 @@ mod sessions;
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm::wire::name_service::{
-    self, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode,
-};
-use winstorm::wire::replication::{
+use winstorm_netbios::wire::replication::{
     FrameError, FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaMember,
     ReplicaRecord, ReplicationError,
 };
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_wire::name_service::{Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode};
+use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
 /// Bytes of Ethernet, IPv4 and UDP headers.
 const FRAME_HEADERS: usize = 14 + 20 + 8;

@@ -10,16 +10,16 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use std::net::Ipv4Addr;
-use winstorm::wire::name_service::compose::{self, Claim};
-use winstorm::wire::name_service::{
-    CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode,
-    ResourceRecord, TYPE_NB, peek,
-};
-use winstorm::wire::replication::{
+use winstorm_netbios::wire::replication::{
     FrameReader, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember,
     ReplicaRecord, ReplicaState, ReplicationBody, Start, StopReason,
 };
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{
+    CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode,
+    ResourceRecord, TYPE_NB, compose, peek,
+};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 fn name() -> impl Strategy<Value = NetbiosName> {
     any::<[u8; 16]>().prop_map(NetbiosName::from_bytes)

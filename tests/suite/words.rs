@@ -2,8 +2,7 @@
 //! included.
 
 use crate::lab::running_scenarios;
-use winstorm::protocols::words;
-use winstorm::scenario::{Of, reference};
+use winstorm_scenario::{Of, reference};
 
 const PAGE: &str = "docs/reference.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
@@ -26,7 +25,11 @@ fn every_word_is_run_by_a_scenario_or_a_test() {
         let is_told = |word: &str| {
             told.contains(&format!("{word} = ")) || told.contains(&format!(".{word}]"))
         };
-        words(of).map(|word| word.key.name).filter(|word| !is_told(word)).collect()
+        winstorm::plugins()
+            .keywords(of)
+            .map(|word| word.key.name)
+            .filter(|word| !is_told(word))
+            .collect()
     }
     let read = |path| std::fs::read_to_string(path).expect("a scenario");
     let told = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
@@ -44,7 +47,7 @@ fn every_word_is_run_by_a_scenario_or_a_test() {
 
 #[test]
 fn the_reference_is_current() {
-    let text = reference();
+    let text = reference(&winstorm::plugins());
     if std::env::var_os(REFRESH).is_some() {
         std::fs::write(PAGE, &text).expect("the page can be written");
     }
@@ -54,7 +57,7 @@ fn the_reference_is_current() {
 
 #[test]
 fn keys_that_hold_tables_lead_to_the_keys_of_those() {
-    let text = reference();
+    let text = reference(&winstorm::plugins());
     for key in ["scopes", "nbt", "wins", "clock", "cpu", "disk"] {
         let mut lines = text.lines().filter(|line| line.starts_with(&format!("- `{key}`")));
         assert!(lines.any(|line| line.contains("](#keys-of-")), "{key}");

@@ -2,8 +2,7 @@
 
 use crate::lab::{ONE_SERVER, SITES, Seen, count, events, figure, holds, run, run_seed};
 use std::collections::BTreeMap;
-use winstorm::measure::RunResult;
-use winstorm::protocols::words;
+use winstorm_scenario::metrics::RunResult;
 
 /// A scenario without and with a step, judged by the same expectations.
 fn without_and_with(base: &str, step: &str) -> (RunResult, RunResult) {
@@ -22,11 +21,11 @@ fn step_decides(base: &str, step: &str, expect: &str) {
 fn every_workload_and_every_step_is_tested_here() {
     let source = include_str!("workloads_and_steps.rs");
     // Registries and clusters, which come last, have tests of their own.
-    let steps = words(|p| p.steps).map(|word| word.key.name);
+    let steps = winstorm::plugins().keywords(|p| p.steps).map(|word| word.key.name);
     for word in steps.take_while(|word| *word != "set_registry") {
         assert!(source.contains(&format!("{word} = ")), "no step `{word}` in this file");
     }
-    for workload in words(|p| p.workloads).map(|word| word.key.name) {
+    for workload in winstorm::plugins().keywords(|p| p.workloads).map(|word| word.key.name) {
         assert!(source.contains(&format!(".{workload}]")), "no workload `{workload}` in this file");
     }
 }

@@ -1,10 +1,10 @@
 //! Putting a datagram together from its fragments, in whatever order and however often they come.
 
 use super::io::{DatagramDiscarded, FRAGMENT_TIMEOUT};
-use crate::base::SimTime;
-use crate::wire::ScopeId;
 use crate::wire::datagram::USER_DATA_MAX;
 use std::net::SocketAddrV4;
+use winstorm_base::SimTime;
+use winstorm_wire::ScopeId;
 
 /// Datagrams that are put together at a time. With one more the oldest is given up.
 pub(super) const UNFINISHED_MAX: usize = 64;

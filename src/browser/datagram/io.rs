@@ -1,12 +1,12 @@
 //! What goes into the datagram service and what comes out of it.
 
-use crate::base::{ByteRange, SimDuration};
-use crate::wire::NetbiosName;
 use crate::wire::datagram::{DatagramError, DatagramFlags, USER_DATA_MAX};
 use crate::wire::mailslot::{MailslotError, MailslotWrite};
-use crate::wire::name_service::NodeType;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
+use winstorm_base::{ByteRange, SimDuration};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::NodeType;
 
 /// How long a fragment waits for the others: FRAGMENT_TO of RFC 1002 6.
 pub const FRAGMENT_TIMEOUT: SimDuration = SimDuration::from_secs(2);

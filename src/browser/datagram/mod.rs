@@ -23,12 +23,12 @@ pub use io::{
     DatagramRoute, FRAGMENT_TIMEOUT, MailslotMessage, NameHolders,
 };
 
-use crate::base::{Machine, Now, Outbox, SimTime};
-use crate::wire::ScopeId;
 use crate::wire::datagram::DatagramFlags;
 use fragments::Reassembly;
 use sending::DatagramSender;
 use std::net::Ipv4Addr;
+use winstorm_base::{Machine, Now, Outbox, SimTime};
+use winstorm_wire::ScopeId;
 
 /// The machine behind UDP port 138 of one adapter.
 #[derive(Clone, Debug)]

@@ -2,11 +2,11 @@
 
 use super::DatagramService;
 use super::io::{DatagramDiscarded, DatagramOutput, MailslotMessage};
-use crate::base::{Outbox, SimTime};
-use crate::wire::NetbiosName;
 use crate::wire::datagram::{DataSection, DatagramBody, DatagramPacket, PORT};
 use crate::wire::mailslot::MailslotWrite;
 use std::net::SocketAddrV4;
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::NetbiosName;
 
 impl DatagramService {
     /// What is for other names or scopes is passed over without a word, as most broadcasts are.

@@ -1,13 +1,13 @@
 //! From a name to addresses, and from a message to packets (RFC 1002 5.3.1, 5.3.2).
 
 use super::io::{DatagramNotSent, DatagramOutput, DatagramProfile, DatagramRoute, NameHolders};
-use crate::base::Outbox;
 use crate::wire::datagram::{
     DataSection, DatagramBody, DatagramKind, DatagramPacket, HEADER_LEN, PORT, USER_DATA_MAX,
 };
 use crate::wire::mailslot::MailslotWrite;
-use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::Outbox;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Bytes of a data section in one packet: MAX_DATAGRAM_LENGTH of RFC 1002 6, less the headers of IP, UDP and
 /// the datagram.

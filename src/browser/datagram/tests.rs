@@ -2,10 +2,10 @@
 
 use super::fragments::UNFINISHED_MAX;
 use super::*;
-use crate::base::WallTime;
-use crate::wire::NetbiosName;
 use crate::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use proptest::prelude::*;
+use winstorm_base::WallTime;
+use winstorm_wire::NetbiosName;
 
 const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 const TWO: &[Ipv4Addr] = &[Ipv4Addr::new(10, 2, 0, 9), Ipv4Addr::new(10, 1, 0, 3)];

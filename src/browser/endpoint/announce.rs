@@ -5,11 +5,11 @@
 
 use super::state::BrowserTimer;
 use super::turn::BrowserTurn;
-use crate::base::{DurationRange, SimDuration};
-use crate::browser::io::{BrowserRole, ListKind};
-use crate::browser::profile::{DomainRole, MaintainServerList};
+use crate::io::{BrowserRole, ListKind};
+use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{BrowseFrame, PaddedName, SIGNATURE, ServerAnnouncement, ServerType};
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_base::{DurationRange, SimDuration};
+use winstorm_wire::{NetbiosName, Suffix};
 
 const DOMAIN_PERIOD: SimDuration = SimDuration::from_mins(15);
 /// The version in domain announcements of the NT family.

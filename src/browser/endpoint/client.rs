@@ -3,12 +3,12 @@
 
 use super::state::{Errand, FetchFor, OpenBrowse};
 use super::turn::BrowserTurn;
-use crate::browser::datagram::DatagramRoute;
-use crate::browser::fetch::{FetchFailure, FetchedList, ListQuestion};
-use crate::browser::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
-use crate::browser::list::BrowseEntry;
+use crate::datagram::DatagramRoute;
+use crate::fetch::{FetchFailure, FetchedList, ListQuestion};
+use crate::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
+use crate::list::BrowseEntry;
 use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, name_of};
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, Suffix};
 
 const TRIES: u8 = 3;
 const BROWSERS_ASKED_FOR: u8 = 4;

@@ -5,15 +5,13 @@
 
 use super::state::{BrowserTimer, Candidacy};
 use super::turn::BrowserTurn;
-use crate::base::SimDuration;
-use crate::browser::io::{
-    BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionTurn,
-};
-use crate::browser::planted::BrowserMistake;
-use crate::browser::profile::MaintainServerList;
+use crate::io::{BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionTurn};
+use crate::planted::BrowserMistake;
+use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, name_of};
-use crate::wire::{NetbiosName, Suffix};
 use std::cmp::Reverse;
+use winstorm_base::SimDuration;
+use winstorm_wire::{NetbiosName, Suffix};
 
 const VERSION: u8 = 1;
 const FRAMES_TO_WIN: u8 = 4;

@@ -7,17 +7,17 @@
 use super::master::PERIODS_KEPT;
 use super::state::{BrowserTimer, Errand, FetchFor};
 use super::turn::BrowserTurn;
-use crate::base::SimDuration;
-use crate::browser::datagram::DatagramRoute;
-use crate::browser::fetch::{FetchFailure, FetchOrder, FetchedList, ListQuestion, ServerEntry};
-use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
-use crate::browser::list::{BrowseEntry, KnownFrom};
-use crate::browser::profile::MaintainServerList;
+use crate::datagram::DatagramRoute;
+use crate::fetch::{FetchFailure, FetchOrder, FetchedList, ListQuestion, ServerEntry};
+use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
+use crate::list::{BrowseEntry, KnownFrom};
+use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, ServerType};
 use crate::wire::datagram::PORT;
-use crate::wire::name_calls::{FoundDomainMaster, NameCall};
-use crate::wire::{NetbiosName, Suffix};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::SimDuration;
+use winstorm_wire::name_calls::{FoundDomainMaster, NameCall};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// After a backup's fetch has failed, or it knew no master. Chosen.
 const RETRY: SimDuration = SimDuration::from_secs(30);

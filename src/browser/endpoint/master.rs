@@ -3,16 +3,16 @@
 
 use super::state::BrowserTimer;
 use super::turn::BrowserTurn;
-use crate::base::{SimDuration, SimTime};
-use crate::browser::datagram::{DatagramRoute, MailslotMessage};
-use crate::browser::fetch::ServerEntry;
-use crate::browser::io::{BrowserObservation, ListKind};
-use crate::browser::list::{BrowseEntry, KnownFrom};
-use crate::browser::planted::BrowserMistake;
+use crate::datagram::{DatagramRoute, MailslotMessage};
+use crate::fetch::ServerEntry;
+use crate::io::{BrowserObservation, ListKind};
+use crate::list::{BrowseEntry, KnownFrom};
+use crate::planted::BrowserMistake;
 use crate::wire::browse::{
     BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
 };
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// An entry outlives so many periods of silence (Q102878).
 pub const PERIODS_KEPT: u64 = 3;

@@ -18,11 +18,11 @@ use super::fetch::FetchFailure;
 use super::io::{BrowserEvent, ListKind};
 use super::planted::BrowserMistake;
 use super::topics::topic_of;
-use crate::base::{Machine, Outbox, SimTime, earliest};
 use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, name_of};
-use crate::wire::name_calls::NameReply;
-use crate::wire::name_service::NodeStatusName;
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_base::{Machine, Outbox, SimTime, earliest};
+use winstorm_wire::name_calls::NameReply;
+use winstorm_wire::name_service::NodeStatusName;
+use winstorm_wire::{NetbiosName, Suffix};
 
 impl Endpoint {
     pub fn next_deadline(&self) -> Option<SimTime> {

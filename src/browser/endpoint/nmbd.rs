@@ -10,10 +10,10 @@
 
 use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
 use super::turn::BrowserTurn;
-use crate::base::{SimDuration, SimTime};
-use crate::browser::io::{BrowserOutput, ElectionCause, ListKind};
-use crate::wire::Suffix;
+use crate::io::{BrowserOutput, ElectionCause, ListKind};
 use crate::wire::browse::{ElectionRequest, name_of};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_wire::Suffix;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 /// Captures show that the system lets it sleep a thousandth longer than it asks.

@@ -2,20 +2,20 @@
 
 use super::state::{BrowserTimer, Candidacy, Errand, FetchFor, NmbdLoop};
 use super::turn::BrowserTurn;
-use crate::base::{Odds, SimDuration};
-use crate::browser::datagram::{DatagramRoute, MailslotMessage};
-use crate::browser::io::{
+use crate::datagram::{DatagramRoute, MailslotMessage};
+use crate::io::{
     BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionTurn, ListKind,
 };
-use crate::browser::list::KnownFrom;
-use crate::browser::planted::BrowserMistake;
-use crate::browser::profile::{DomainRole, MaintainServerList};
+use crate::list::KnownFrom;
+use crate::planted::BrowserMistake;
+use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
     BrowseFrame, RESET_CLEAR_ALL, RESET_STOP_MASTER, ServerAnnouncement, ServerType,
 };
-use crate::wire::name_calls::NameCall;
-use crate::wire::{NetbiosName, Suffix};
 use std::net::Ipv4Addr;
+use winstorm_base::{Odds, SimDuration};
+use winstorm_wire::name_calls::NameCall;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// From a refusal of 1D to the next search for the master (seen: a round of 310 s).
 const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);

@@ -1,14 +1,14 @@
 //! What a browser remembers, and what the browsers of one host share.
 
-use crate::base::{RestingStream, SimTime, Streams, earliest};
-use crate::browser::datagram::DatagramService;
-use crate::browser::fetch::{FetchOrder, FetchedList, ListQuestion};
-use crate::browser::io::{BrowseFailure, BrowserRole, ListKind};
-use crate::browser::list::{BrowseList, KnownFrom};
-use crate::browser::profile::{BrowserConfig, DomainRole};
-use crate::wire::NetbiosName;
+use crate::datagram::DatagramService;
+use crate::fetch::{FetchOrder, FetchedList, ListQuestion};
+use crate::io::{BrowseFailure, BrowserRole, ListKind};
+use crate::list::{BrowseList, KnownFrom};
+use crate::profile::{BrowserConfig, DomainRole};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{RestingStream, SimTime, Streams, earliest};
+use winstorm_wire::NetbiosName;
 
 /// What the browsers of one host share.
 #[derive(Debug)]

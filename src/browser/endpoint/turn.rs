@@ -1,16 +1,16 @@
 //! A browser at work: what all its parts act through.
 
 use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, Errand};
-use crate::base::{DurationRange, Machine, Now, Outbox, SimDuration, SimTime, Stream};
-use crate::browser::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
-use crate::browser::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
-use crate::browser::list::{BrowseList, ListChanges};
-use crate::browser::profile::{BrowserProfile, DomainRole};
-use crate::browser::topics::MASTER_NEWS;
+use crate::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
+use crate::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
+use crate::list::{BrowseList, ListChanges};
+use crate::profile::{BrowserProfile, DomainRole};
+use crate::topics::MASTER_NEWS;
 use crate::wire::browse::{BrowseFrame, FrameKind, peek_frame};
 use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
-use crate::wire::name_calls::NameCall;
-use crate::wire::{NetbiosName, Suffix};
+use winstorm_base::{DurationRange, Machine, Now, Outbox, SimDuration, SimTime, Stream};
+use winstorm_wire::name_calls::NameCall;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Set in the numbers of its requests to NetBT, whose replies other services of the host hear too.
 const OWN_REQUEST: u32 = 1 << 31;

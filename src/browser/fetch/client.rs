@@ -3,9 +3,10 @@
 
 use super::io::{FetchFailure, FetchOrder, FetchedList, SessionProfile};
 use crate::wire::session::SessionPacket;
-use crate::wire::smb::rap::{self, ServerEnum};
-use crate::wire::smb::{self, SmbHeader, SmbMessage, compose};
-use crate::wire::{NetbiosName, ScopeId, Suffix};
+use crate::wire::smb;
+use crate::wire::smb::rap::ServerEnum;
+use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Calls for one list, against a server that never ends. Chosen: some 150,000 entries.
 const CALLS_MAX: u8 = 64;

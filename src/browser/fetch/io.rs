@@ -1,12 +1,12 @@
 //! What goes into a host's sessions and what comes out of them.
 
-use crate::base::{ByteRange, SimDuration};
-use crate::wire::NetbiosName;
 use crate::wire::browse::ServerType;
 use crate::wire::smb::DamagedSmb;
 use crate::wire::smb::rap::{NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
+use winstorm_base::{ByteRange, SimDuration};
+use winstorm_wire::NetbiosName;
 
 /// Streams that the host opens have numbers from this on; the world numbers those that it accepts below.
 pub const FIRST_OWN_STREAM: u32 = 1 << 31;

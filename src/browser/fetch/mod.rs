@@ -16,13 +16,13 @@ pub use io::{
     SessionEvent, SessionOutput, SessionProfile,
 };
 
-use crate::base::{Outbox, SimDuration, SimTime};
 use crate::wire::session::SessionPacket;
-use crate::wire::{NetbiosName, ScopeId};
 use client::ListClient;
 use server::ListServer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
+use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// AutoDisconnect: a server hangs up on a client that has been idle for so long (Q138365).
 const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);

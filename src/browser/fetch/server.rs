@@ -1,11 +1,12 @@
 //! The side of a session that hands lists out. It has nothing else, and so asks nobody who they are.
 
 use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
-use crate::wire::Suffix;
 use crate::wire::browse::name_of;
 use crate::wire::session::SessionPacket;
-use crate::wire::smb::rap::{self, ServerEnum};
-use crate::wire::smb::{self, SmbHeader, SmbMessage, compose};
+use crate::wire::smb;
+use crate::wire::smb::rap::ServerEnum;
+use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
+use winstorm_wire::Suffix;
 
 /// The number of every user and tree.
 const ONLY: u16 = 0x0800;

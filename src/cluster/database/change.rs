@@ -1,15 +1,16 @@
 //! What administrators and programs wish, as changes of the hive, or as the Windows error that refuses it.
 
-use super::layout::{self, checkpoint_name};
+use super::layout;
+use super::layout::checkpoint_name;
 use super::read::{list, number};
-use crate::cluster::{
+use crate::wire::errors;
+use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
-use crate::registry::{KeyPath, RegKey};
-use crate::wire::cluster::errors;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use winstorm_registry::{KeyPath, RegKey};
 
 /// Where the highest number stands that a deleted group or resource had. Windows needs none: its GUIDs are
 /// new each time.

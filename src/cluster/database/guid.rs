@@ -1,7 +1,7 @@
 //! Names of keys: GUIDs made from the cluster's identity and a number, and read back.
 
-use crate::base::hash_path;
-use crate::cluster::{GroupId, NetworkId, ResourceId};
+use crate::{GroupId, NetworkId, ResourceId};
+use winstorm_base::hash_path;
 
 /// What a GUID names.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

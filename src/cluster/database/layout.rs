@@ -1,12 +1,12 @@
 //! How a cluster, its groups and its resources stand in the hive.
 
 use super::guid::{GuidKind, guid};
-use crate::base::SimDuration;
-use crate::cluster::{
+use crate::{
     ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkId, NetworkRole,
     NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
-use crate::registry::is_name;
+use winstorm_base::SimDuration;
+use winstorm_registry::is_name;
 
 /// A number that means "none" or "for ever" in the database.
 pub(super) const NONE: u32 = u32::MAX;

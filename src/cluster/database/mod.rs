@@ -27,11 +27,11 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-use crate::cluster::{ClusterConfig, DbChange, DbData};
-use crate::registry::{
+use crate::{ClusterConfig, DbChange, DbData};
+pub(super) use layout::is_about_setup;
+use winstorm_registry::{
     Caller, Checks, KeyPath, RegKey, Registry, RegistryError, Restore, Value, is_name,
 };
-pub(super) use layout::is_about_setup;
 
 /// The service's own process and account, by which it saves and loads hives.
 const CALLER: Caller<'static> = Caller { process: "clussvc.exe", account: "SYSTEM" };

@@ -1,15 +1,16 @@
 //! The typed view: what the keys of the hive mean. A value of the wrong kind counts as missing, a thing
 //! whose key's name is no GUID of this cluster does not exist.
 
-use super::guid::{self, GuidKind};
+use super::guid;
+use super::guid::GuidKind;
 use super::layout::NONE;
-use crate::base::SimDuration;
-use crate::cluster::{
+use crate::{
     ClusterConfig, Database, DiskId, Failback, GroupConfig, GroupId, NetworkId, NodeId, NodeSet,
     ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
-use crate::registry::{KeyPath, RegKey, Value};
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_registry::{KeyPath, RegKey, Value};
 
 impl Database {
     /// The cluster's identity, from which its GUIDs are made.

@@ -1,14 +1,14 @@
 //! The typed view of the database: what is written reads back, and what cannot be applied changes nothing.
 
-use crate::base::SimDuration;
-use crate::cluster::{
+use crate::{
     ClusterConfig, ClusterError, ClusterProfile, Database, DbChange, DbData, DiskConfig, DiskId,
     Failback, GroupConfig, GroupId, NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId,
     NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
-use crate::registry::KeyPath;
 use proptest::prelude::*;
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_registry::KeyPath;
 
 fn resource(name: &str, kind: ResourceKind, group: u16, depends_on: &[u16]) -> ResourceConfig {
     let depends_on = depends_on.iter().copied().map(ResourceId).collect();
@@ -112,7 +112,7 @@ fn bytes_are_canonical_and_damage_is_an_error() {
     }
     // NT 4.0 before SP5 takes what it can read.
     let torn =
-        Database::load_with(&bytes[..bytes.len() / 2], crate::registry::Checks::None).unwrap();
+        Database::load_with(&bytes[..bytes.len() / 2], winstorm_registry::Checks::None).unwrap();
     assert!(torn.groups().len() == 2 && torn.digest() != database.digest());
 }
 

@@ -5,14 +5,14 @@ use super::group::Activity;
 use super::resource::Hold;
 use super::timers::Timer;
 use super::{Failover, ProposedFor, Requester};
-use crate::cluster::step::{Asker, Notice, Turn};
-use crate::cluster::{
+use crate::step::{Asker, Notice, Turn};
+use crate::wire::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
+use crate::{
     ClusterError, ClusterOutput, Control, DbChange, DbData, GroupId, NodeId, OwnerChange,
     ResourceId, ResourceState, Update,
 };
-use crate::registry::KeyPath;
-use crate::wire::cluster::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
 use std::collections::BTreeSet;
+use winstorm_registry::KeyPath;
 
 /// What a request comes to: an error, done, or done when these changes of the database are applied.
 type ControlOutcome = Result<Vec<DbChange>, ClusterError>;

@@ -5,12 +5,12 @@ use super::Failover;
 use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::Turn;
-use crate::cluster::{
+use crate::step::Turn;
+use crate::{
     ClusterEvent, GaveUp, GroupId, OwnerChange, ResourceId, ResourceKind, RestartAction, Sighting,
 };
 use std::collections::VecDeque;
+use winstorm_base::{SimDuration, SimTime};
 
 impl Failover {
     /// Sets the deadline of the poll that will find the resource dead, if any will: polls come at whole

@@ -1,8 +1,8 @@
 //! One group as every member sees it, and what its owner is doing with it.
 
-use crate::base::SimTime;
-use crate::cluster::{GroupConfig, NodeId, OwnerChange, ResourceId};
+use crate::{GroupConfig, NodeId, OwnerChange, ResourceId};
 use std::collections::VecDeque;
+use winstorm_base::SimTime;
 
 /// What the owner is doing with a group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

@@ -30,16 +30,16 @@ mod tests;
 mod timers;
 
 use super::step::{Notice, Turn};
-use crate::base::SimTime;
-use crate::cluster::{
+use crate::wire::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
+use crate::{
     ClusterError, ClusterEvent, Control, Database, DiskId, FailureCause, GroupId, NodeId, NodeSet,
     ResourceConfig, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
 };
-use crate::wire::cluster::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
 use group::{Activity, Group};
 use resource::{Resource, ResourcePhase};
 use std::collections::{BTreeMap, BTreeSet};
 use timers::{Timer, Timers};
+use winstorm_base::SimTime;
 
 /// What one node knows of groups and resources, and does with those it owns.
 #[derive(Debug, Default)]

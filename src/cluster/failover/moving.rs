@@ -6,9 +6,9 @@ use super::owners::failback_wait;
 use super::resource::ResourcePhase;
 use super::timers::Timer;
 use super::{Failover, ProposedFor};
-use crate::base::SimDuration;
-use crate::cluster::step::{Asker, Notice, Turn};
-use crate::cluster::{Failback, GroupId, NodeId, OwnerChange, ResourceId, Sighting, Update};
+use crate::step::{Asker, Notice, Turn};
+use crate::{Failback, GroupId, NodeId, OwnerChange, ResourceId, Sighting, Update};
+use winstorm_base::SimDuration;
 
 /// So long the second heir waits for the first, the third for the second: a node that is named by the table
 /// but cannot act must not keep a group from everybody. Ours.

@@ -2,8 +2,8 @@
 
 use super::Failover;
 use super::group::Group;
-use crate::base::{SimDuration, WallTime, hash_path};
-use crate::cluster::{ClusterConfig, Failback, GroupId, NodeId, NodeSet};
+use crate::{ClusterConfig, Failback, GroupId, NodeId, NodeSet};
+use winstorm_base::{SimDuration, WallTime, hash_path};
 
 /// The nodes in the order in which a group prefers them: preferred owners, then the others by number.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {

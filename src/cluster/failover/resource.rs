@@ -1,8 +1,8 @@
 //! One resource as its group's owner sees it.
 
-use crate::base::SimTime;
-use crate::cluster::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
+use crate::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
 use std::collections::VecDeque;
+use winstorm_base::SimTime;
 
 /// Where a resource stands on this node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

@@ -6,10 +6,8 @@ use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use super::{Failover, Group};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
-    ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, ResourceId, ResourceKind,
-};
+use crate::step::{Notice, Turn};
+use crate::{ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, ResourceId, ResourceKind};
 use std::collections::BTreeSet;
 
 impl Failover {

@@ -4,12 +4,12 @@ use super::group::{Activity, Group};
 use super::resource::ResourcePhase;
 use super::timers::Timer;
 use super::{Failover, ProposedFor, Requester, Stop};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
+use crate::step::{Notice, Turn};
+use crate::wire::{FailoverMessage, RpcKind, errors};
+use crate::{
     ClusterOutput, GroupId, NodeId, NodeSet, OwnerChange, ResourceCall, ResourceId, ResourceState,
     Sighting,
 };
-use crate::wire::cluster::{FailoverMessage, RpcKind, errors};
 
 impl Failover {
     /// The service stops: groups move to other members, or go offline. Ends in `AllOffline`. When the

@@ -1,8 +1,8 @@
 //! Named deadlines in one table.
 
-use crate::base::SimTime;
-use crate::cluster::{GroupId, ResourceId};
+use crate::{GroupId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
 
 /// What a deadline is for.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -17,11 +17,11 @@
 mod repair;
 
 use super::step::{Asker, Notice, Turn};
-use crate::cluster::{ClusterError, HaltReason, NodeId, NodeSet, Sighting, Update};
-use crate::wire::cluster::{
+use crate::wire::{
     Decoded, Numbered, RepairReport, RpcKind, UpdateMessage, UpdateOrder, UpdateOrigin, Wire,
     errors,
 };
+use crate::{ClusterError, HaltReason, NodeId, NodeSet, Sighting, Update};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Updates a node may have waiting. Beyond it new ones are refused (error 170, busy): an administrator's

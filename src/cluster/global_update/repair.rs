@@ -1,9 +1,9 @@
 //! What happens to updates that were on their way when members left.
 
 use super::{GlobalUpdates, Lock, Sending, send};
-use crate::cluster::step::Turn;
-use crate::cluster::{NodeSet, Sighting, Update};
-use crate::wire::cluster::{Numbered, RepairReport, UpdateMessage};
+use crate::step::Turn;
+use crate::wire::{Numbered, RepairReport, UpdateMessage};
+use crate::{NodeSet, Sighting, Update};
 
 impl GlobalUpdates {
     /// A regroup has ended: what was on its way is brought to its end, or begun anew. Its `epoch` tells its

@@ -2,11 +2,9 @@
 //! have, in one order, and what was promised is there.
 
 use super::*;
-use crate::base::Streams;
-use crate::cluster::tests::lab::{Around, Lab, cluster};
-use crate::cluster::{
-    ClusterError, ClusterProfile, DbChange, DbData, NodeId, NodeSet, QuorumKind, Update,
-};
+use crate::unit_tests::lab::{Around, Lab, cluster};
+use crate::{ClusterError, ClusterProfile, DbChange, DbData, NodeId, NodeSet, QuorumKind, Update};
+use winstorm_base::Streams;
 
 type UpdateLab = Lab<AroundUpdates>;
 

@@ -5,10 +5,10 @@
 //! acknowledged is sent again, after a time that doubles each time, for ever: whether a node is dead is the
 //! heartbeats' business. A channel lives as long as the two incarnations it joins are members together.
 
-use crate::base::SimTime;
-use crate::cluster::ClusterProfile;
-use crate::wire::cluster::{FRAGMENT_MAX, Segment};
+use crate::ClusterProfile;
+use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::{BTreeMap, VecDeque};
+use winstorm_base::SimTime;
 
 /// Segments on their way at once: as many as one acknowledgement can tell apart.
 const WINDOW: u64 = 64;

@@ -3,7 +3,7 @@
 //! Of several largest sets the one that comes first in the order of its nodes' numbers is taken, so that
 //! everyone who looks at the same matrix finds the same set.
 
-use crate::cluster::{NodeId, NodeSet};
+use crate::{NodeId, NodeSet};
 
 /// Branches of the search; beyond them the best set so far is taken. Matrices of real clusters, where nearly
 /// everyone hears everyone, need a handful; only one made up to be hard comes here.

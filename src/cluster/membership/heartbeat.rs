@@ -5,11 +5,11 @@
 //! for longer is taken for dead (1126), and a regroup decides.
 
 use super::{LastHeard, MemberMode, Membership, address, index};
-use crate::base::SimTime;
-use crate::cluster::step::Turn;
-use crate::cluster::{ClusterEvent, NetworkId, NodeId, NodeSet, Sighting};
-use crate::wire::cluster::{ClusterBody, ClusterHeader, Packet, Wire};
+use crate::step::Turn;
+use crate::wire::{ClusterBody, ClusterHeader, Packet, Wire};
+use crate::{ClusterEvent, NetworkId, NodeId, NodeSet, Sighting};
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
 
 impl Membership {
     pub(super) fn on_heartbeat(

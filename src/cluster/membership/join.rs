@@ -13,13 +13,13 @@
 //! sponsor that dies, end the attempt, and the joiner begins anew with another incarnation.
 
 use super::{MemberMode, Membership, index};
-use crate::base::SimTime;
-use crate::cluster::step::{Asker, Notice, Turn};
-use crate::cluster::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Sighting, Update};
-use crate::wire::cluster::{
+use crate::step::{Asker, Notice, Turn};
+use crate::wire::{
     Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet,
     Wire, errors,
 };
+use crate::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Sighting, Update};
+use winstorm_base::SimTime;
 
 /// What a joiner is doing.
 #[derive(Debug)]

@@ -21,13 +21,13 @@ mod regroup;
 mod tests;
 
 use super::step::{Notice, Turn};
-use crate::base::{SimTime, hash_path};
-use crate::cluster::{HaltReason, NetworkId, NodeId, NodeSet, Sighting};
-use crate::wire::cluster::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
+use crate::wire::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
+use crate::{HaltReason, NetworkId, NodeId, NodeSet, Sighting};
 use channel::Channel;
 use join::{Joining, PendingJoin, Sponsoring};
 use regroup::{QuorumStanding, RegroupState};
 use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, hash_path};
 
 /// What a node knows of the others.
 #[derive(Debug, Default)]

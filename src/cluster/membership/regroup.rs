@@ -18,12 +18,10 @@
 //! begins, and overrules this one everywhere.
 
 use super::{MemberMode, Membership, clique, index};
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
-    ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind, Sighting, Survival,
-};
-use crate::wire::cluster::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
+use crate::step::{Notice, Turn};
+use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
+use crate::{ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind, Sighting, Survival};
+use winstorm_base::{SimDuration, SimTime};
 
 /// A regroup while it runs.
 #[derive(Debug)]

@@ -2,14 +2,14 @@
 //! and resources is the failover manager's, which finds the owner and brings back its answer.
 
 use super::NodeService;
-use crate::cluster::checkpoint::ListedCheckpoint;
-use crate::cluster::step::{Asker, Turn};
-use crate::cluster::{
+use crate::checkpoint::ListedCheckpoint;
+use crate::step::{Asker, Turn};
+use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};
+use crate::{
     ClusterError, ClusterOutput, Control, DbChange, NodeSet, QuorumKind, ResourceId, ResourceState,
     Update,
 };
-use crate::registry::KeyPath;
-use crate::wire::cluster::{CheckpointMessage, RpcKind, Wire, errors};
+use winstorm_registry::KeyPath;
 
 pub(super) fn refuse(request: u32, error: ClusterError, step: &mut Turn<'_>) {
     step.out.push(ClusterOutput::Answer { request, result: Err(error) });

@@ -1,9 +1,9 @@
 //! The quorum's disk on this node: who holds it, what is logged on it, when it may be given back.
 
 use super::{NodeService, ServicePhase};
-use crate::cluster::step::Turn;
-use crate::cluster::{DiskId, GroupId, NodeId, QuorumKind};
-use crate::wire::cluster::errors;
+use crate::step::Turn;
+use crate::wire::errors;
+use crate::{DiskId, GroupId, NodeId, QuorumKind};
 
 impl NodeService {
     /// Another node holds the quorum from now on, or this one, or nobody.

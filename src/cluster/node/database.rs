@@ -1,9 +1,9 @@
 //! The cluster database of a node: global updates change it, the parts read it, the disk gets a copy.
 
 use super::NodeService;
-use crate::cluster::database::is_about_setup;
-use crate::cluster::step::Turn;
-use crate::cluster::{
+use crate::database::is_about_setup;
+use crate::step::Turn;
+use crate::{
     CLUSDB, FileOperation, FilePlace, HaltReason, Part, RegistryAction, Sighting, Ticket, Update,
 };
 

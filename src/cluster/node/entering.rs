@@ -1,9 +1,9 @@
 //! How a node comes into a cluster, by joining or by forming one, and how members come and go after that.
 
 use super::{NodeService, ServicePhase};
-use crate::cluster::step::Turn;
-use crate::cluster::{Database, HaltReason, NodeId, NodeSet, Sighting};
-use crate::wire::cluster::{Snapshot, Wire};
+use crate::step::Turn;
+use crate::wire::{Snapshot, Wire};
+use crate::{Database, HaltReason, NodeId, NodeSet, Sighting};
 
 impl NodeService {
     /// Nobody is there to join.

@@ -22,14 +22,14 @@ use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
 use super::step::{Asker, Notice, Turn};
-use crate::base::{Machine, Now, Outbox, SimTime};
-use crate::cluster::{
+use crate::wire::{RpcKind, Snapshot, Wire, errors};
+use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
     GroupId, HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, StartSwitches, Update,
 };
-use crate::wire::cluster::{RpcKind, Snapshot, Wire, errors};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, SimTime};
 
 /// The UDP port between nodes (cluster network driver).
 pub const PORT: u16 = 3343;

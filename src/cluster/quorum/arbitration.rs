@@ -7,12 +7,12 @@
 //!
 //! NT 4.0 lets the owner decide at once, so that it takes the data disks of a node that does not know yet
 //! that it has lost (Q289863). From Windows 2000 SP1 on every node takes at least
-//! [`arbitration_min`](crate::cluster::ClusterProfile::arbitration_min).
+//! [`arbitration_min`](crate::ClusterProfile::arbitration_min).
 
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::disks::DiskDriver;
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{ClusterEvent, DiskId, Part, ScsiCommand, ScsiResult, Sighting, Ticket};
+use crate::disks::DiskDriver;
+use crate::step::{Notice, Turn};
+use crate::{ClusterEvent, DiskId, Part, ScsiCommand, ScsiResult, Sighting, Ticket};
+use winstorm_base::{SimDuration, SimTime};
 
 /// An arbitration for the quorum disk.
 #[derive(Debug, Default)]

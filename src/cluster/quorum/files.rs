@@ -4,11 +4,11 @@
 //! other asks the owner by a message, and asks again when the quorum has gone to another node. (How the
 //! product reaches the files from another node was not published.) Operations can be repeated without harm.
 
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{FileOperation, FileResult, NodeId, Ticket};
-use crate::wire::cluster::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
+use crate::step::{Notice, Turn};
+use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
+use crate::{FileOperation, FileResult, NodeId, Ticket};
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
 
 /// Requests of this node that may be open, and requests of others that may wait here. A node has a few
 /// checkpoints per resource; more is refused as if the quorum could not be reached.

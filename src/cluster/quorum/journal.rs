@@ -8,16 +8,14 @@
 //!
 //! Jobs are done one at a time in their order.
 
-use super::FilePurpose;
-use super::log::{self, LogCheckpoint, LogRecord};
+use super::log::{LogCheckpoint, LogRecord};
 use super::volume::QuorumVolume;
-use crate::base::SimTime;
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
-    ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason,
-};
-use crate::wire::cluster::errors;
+use super::{FilePurpose, log};
+use crate::step::{Notice, Turn};
+use crate::wire::errors;
+use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};
 use std::collections::VecDeque;
+use winstorm_base::SimTime;
 
 /// Path of the log.
 pub const LOG: &str = r"MSCS\quolog.log";

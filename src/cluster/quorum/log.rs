@@ -16,9 +16,9 @@
 //! The layout is our own: that of the product was never published. Q217147 tells what is in it; US6449734
 //! that two records can have one number, and that the later counts.
 
-use crate::base::LittleEndian;
-use crate::cluster::NodeId;
+use crate::NodeId;
 use thiserror::Error;
+use winstorm_base::LittleEndian;
 
 /// Bytes before the first record.
 pub(super) const HEADER: usize = 8;

@@ -26,12 +26,11 @@ mod votes;
 
 use super::disks::{DiskDriver, quorum_mount};
 use super::step::{Notice, Turn};
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::{
+use crate::wire::{QuorumFileOperation, encode_list, errors};
+use crate::{
     Database, DbChange, DiskId, FileOperation, FilePlace, FileResult, NetworkId, NetworkRole,
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
-use crate::wire::cluster::{QuorumFileOperation, encode_list, errors};
 use arbitration::{Arbitration, Manner};
 use files::{Files, For};
 pub(super) use journal::LOG;
@@ -39,6 +38,7 @@ use journal::{QuorumJournal, Writing};
 use opening::{Opening, OpeningStage};
 use volume::{QuorumVolume, TICKETS_MAX};
 use votes::Votes;
+use winstorm_base::{SimDuration, SimTime};
 
 /// The quorum as one node deals with it.
 #[derive(Debug, Default)]

@@ -6,15 +6,15 @@
 //! checkpoint that is missing or damaged differs most between versions: see [`BadLog`].
 
 use super::journal::{CheckpointReason, LOG, TOMBSTONE, Told, Writing};
-use super::log::{self, Log, LogCheckpoint, LogError, Replay};
-use super::{FilePurpose, Quorum};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
+use super::log::{Log, LogCheckpoint, LogError, Replay};
+use super::{FilePurpose, Quorum, log};
+use crate::step::{Notice, Turn};
+use crate::wire::{Wire, errors};
+use crate::{
     BadLog, CLUSDB, ClusterError, ClusterEvent, Database, FileOperation, FilePlace, FileResult,
     HaltReason, Part, Sighting, StartSwitches, Ticket, Update,
 };
-use crate::registry::Checks;
-use crate::wire::cluster::{Wire, errors};
+use winstorm_registry::Checks;
 
 /// How files of registry checkpoints end.
 const CHECKPOINT_FILE: &str = ".CPT";

@@ -13,10 +13,10 @@
 //! replica is among the majority asked: files of registry checkpoints are then deleted once more.
 
 use super::journal::LOG;
-use crate::base::LittleEndian;
-use crate::cluster::step::Turn;
-use crate::cluster::{FileOperation, FilePlace, FileResult, NodeSet, Part, Ticket};
+use crate::step::Turn;
+use crate::{FileOperation, FilePlace, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::LittleEndian;
 
 /// Path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";

@@ -9,12 +9,10 @@
 //! own way was not published; KB 258750 and KB 947713 give the shares and the majority.)
 
 use super::volume::TICKETS_MAX;
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::{
-    FileOperation, FilePlace, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket,
-};
+use crate::step::{Notice, Turn};
+use crate::{FileOperation, FilePlace, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket};
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
 
 /// The file that is opened.
 const FILE: &str = r"MSCS\owner";

@@ -1,8 +1,8 @@
 //! What goes into the DHCP client and what comes out of it.
 
 use super::lease::Lease;
-use crate::base::ByteRange;
 use std::net::Ipv4Addr;
+use winstorm_base::ByteRange;
 
 /// What can happen to the client.
 #[derive(Clone, Debug)]

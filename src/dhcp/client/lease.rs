@@ -1,13 +1,13 @@
 //! What a server gave a client, and what many clients share of it.
 
-use crate::base::{Now, SimDuration, WallTime};
-use crate::dhcp::message::DhcpMessage;
-use crate::wire::ScopeId;
-use crate::wire::name_service::NodeType;
+use crate::message::DhcpMessage;
 use dhcproto::v4::OptionCode;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Now, SimDuration, WallTime};
+use winstorm_wire::ScopeId;
+use winstorm_wire::name_service::NodeType;
 
 /// A lease. The host keeps it on its disk and gives it back at the next start.
 #[derive(Clone, PartialEq, Eq, Debug)]

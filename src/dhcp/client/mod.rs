@@ -13,11 +13,11 @@ pub use lease::{Lease, LeaseOptions, SharedOptions};
 pub use profile::ClientProfile;
 
 use super::message::{DhcpMessage, HardwareAddress};
-use crate::base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Stream, Streams};
 use dhcproto::v4::MessageType;
 use phases::LeasePhase;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Stream, Streams};
 
 /// Bytes of a host name that are sent: a NetBIOS name without its suffix.
 pub const HOST_NAME_MAX: usize = 15;

@@ -17,12 +17,12 @@
 use super::io::{ClientOutput, Lost, Obtained};
 use super::lease::{Lease, LeaseOptions};
 use super::{DhcpClient, after};
-use crate::base::{Now, Outbox, SimDuration, SimTime};
-use crate::dhcp::message::{DhcpMessage, HardwareAddress};
-use crate::dhcp::planted::DhcpClientMistake;
+use crate::message::{DhcpMessage, HardwareAddress};
+use crate::planted::DhcpClientMistake;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{Now, Outbox, SimDuration, SimTime};
 
 type ClientOut = Outbox<ClientOutput>;
 

@@ -3,12 +3,12 @@
 use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::{DhcpServer, InHand};
-use crate::base::{Now, Outbox};
-use crate::dhcp::Destination;
-use crate::dhcp::message::DhcpMessage;
-use crate::dhcp::options::Options;
+use crate::Destination;
+use crate::message::DhcpMessage;
+use crate::options::Options;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
+use winstorm_base::{Now, Outbox};
 
 /// The least a client takes (RFC 2132 9.10), less IP and UDP headers and what comes before the options.
 const HEADERS: u16 = 28 + 240;

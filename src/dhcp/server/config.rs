@@ -3,14 +3,14 @@
 //! [`DhcpConfig::check`] finds all mistakes at once. A server starts only with a configuration that has none.
 
 use super::profile::DhcpProfile;
-use crate::base::SimDuration;
-use crate::dhcp::ClientId;
-use crate::dhcp::message::{HardwareAddress, seconds};
-use crate::dhcp::options::{Options, length_fits};
+use crate::ClientId;
+use crate::message::{HardwareAddress, seconds};
+use crate::options::{Options, length_fits};
 use dhcproto::v4::OptionCode;
 use std::fmt;
 use std::net::Ipv4Addr;
 use thiserror::Error;
+use winstorm_base::SimDuration;
 
 /// A DHCP server's configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,10 +1,10 @@
 //! What goes into the DHCP server and what comes out of it.
 
 use super::config::ScopeSubnet;
-use crate::base::ByteRange;
-use crate::dhcp::message::DamagedMessage;
-use crate::dhcp::{Destination, HardwareAddress};
+use crate::message::DamagedMessage;
+use crate::{Destination, HardwareAddress};
 use std::net::Ipv4Addr;
+use winstorm_base::ByteRange;
 
 /// What can happen to the server.
 #[derive(Clone, Debug)]

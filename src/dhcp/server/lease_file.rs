@@ -11,10 +11,10 @@
 //! was written last: reading ends at the first record that is not whole, and the next write replaces the
 //! file. What was reported durable lies before.
 
-use crate::base::WallTime;
-use crate::dhcp::ClientId;
+use crate::ClientId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::WallTime;
 
 const HEADER: &[u8] = b"winstorm dhcp 1\n";
 const MARK: u8 = 0xD7;

@@ -21,11 +21,11 @@ pub use profile::DhcpProfile;
 
 use super::ClientId;
 use super::message::DhcpMessage;
-use crate::base::{Machine, Now, Outbox, SimDuration, SimTime};
 use dhcproto::v4::MessageType;
 use pool::Pool;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime};
 
 /// Answers that wait for the disk at most. A disk that keeps more waiting hangs: the clients ask again.
 const HELD_MAX: usize = 10_000;

@@ -5,10 +5,10 @@
 
 use super::config::ScopeConfig;
 use super::lease_file::{Holder, StoredLease};
-use crate::base::{Now, SimDuration, SimTime, WallTime};
-use crate::dhcp::ClientId;
+use crate::ClientId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{Now, SimDuration, SimTime, WallTime};
 
 /// What an address is to a client that asks for it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -3,8 +3,8 @@
 //! Every field can be set on its own; the functions give the documented defaults. Where no document was found
 //! the field says that its value was chosen.
 
-use crate::base::SimDuration;
-use crate::dhcp::planted::DhcpServerMistake;
+use crate::planted::DhcpServerMistake;
+use winstorm_base::SimDuration;
 
 /// The behaviour of one version of the Windows DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]

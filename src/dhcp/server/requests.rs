@@ -5,10 +5,10 @@ use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::lease_file::StoredLease;
 use super::pool::Availability;
 use super::{DhcpServer, HELD_MAX, HeldReply, InHand, PROBING_MAX, Probing};
-use crate::base::{Now, SimDuration, WallTime};
-use crate::dhcp::planted::DhcpServerMistake;
+use crate::planted::DhcpServerMistake;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
+use winstorm_base::{Now, SimDuration, WallTime};
 
 impl DhcpServer {
     /// RFC 2131 4.3.1: the client's own address, else the one it asks for, else the next free one.

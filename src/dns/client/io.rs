@@ -1,12 +1,12 @@
 //! How a resolver is set up, what goes into it and what comes out.
 
 use super::profile::ResolverProfile;
-use crate::base::{ByteRange, SimTime};
-use crate::dns::name::DnsName;
-use crate::wire::NetbiosName;
-use crate::wire::name_calls::{LookupPart, LookupWay};
+use crate::name::DnsName;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{ByteRange, SimTime};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::{AskingProgram, LookupPart, LookupWay};
 
 /// What is set up at a host. It goes before what a lease says.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,19 +21,6 @@ pub struct ResolverConfig {
     pub search: Vec<DnsName>,
     /// The hosts file.
     pub hosts_file: BTreeMap<DnsName, Ipv4Addr>,
-}
-
-/// What kind of program looks for a name.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum AskingProgram {
-    /// One that calls `getaddrinfo` or `gethostbyname`: ping, a database client.
-    Sockets,
-    /// File and printer sharing.
-    Smb,
-    /// One that wants a controller of its host's domain.
-    Locator,
-    /// One that speaks NetBIOS itself.
-    Netbios,
 }
 
 /// What can happen to a resolver.
@@ -58,7 +45,7 @@ pub enum ResolverInput<'a> {
 pub enum ResolverOutput {
     /// Send a datagram from this port.
     Send(u16, SocketAddrV4, ByteRange),
-    /// Send one from [`CLIENT_PORT`](crate::dns::CLIENT_PORT) to this port of all neighbours.
+    /// Send one from [`CLIENT_PORT`](crate::CLIENT_PORT) to this port of all neighbours.
     Multicast(u16, ByteRange),
     /// Have NetBT look for a name; [`ResolverInput::Netbios`] with this number must follow.
     AskNetbios(u32, NetbiosName, LookupPart),

@@ -6,17 +6,18 @@ mod search;
 mod station;
 mod update;
 
-pub use io::{AskingProgram, ResolverConfig, ResolverInput, ResolverOutput};
+pub use io::{ResolverConfig, ResolverInput, ResolverOutput};
 pub use profile::{NameSource, ResolverProfile, RetrySchedule, SourceOrder};
+pub use winstorm_wire::name_calls::AskingProgram;
 
 use super::cache::AnswerCache;
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
-use crate::base::{Machine, Now, Outbox, SimTime, earliest};
 use search::{NameSearch, SearchTurn, on_link};
 use station::DnsStation;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use update::DynamicUpdate;
+use winstorm_base::{Machine, Now, Outbox, SimTime, earliest};
 
 /// Look-ups under way at most; a further one fails at once.
 const SEARCHES_MAX: usize = 256;

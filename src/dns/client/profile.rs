@@ -1,9 +1,9 @@
 //! What differs between the resolvers of systems, as values. `docs/dns.md` has them side by side.
 
-use crate::base::SimDuration;
-use crate::wire::Suffix;
 use NameSource::*;
 use std::ops::Range;
+use winstorm_base::SimDuration;
+use winstorm_wire::Suffix;
 
 /// Where a name is looked for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

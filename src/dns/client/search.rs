@@ -1,15 +1,15 @@
 //! One look-up on its way through the stages of its order.
 
-use super::io::{AskingProgram, ResolverOutput};
+use super::io::ResolverOutput;
 use super::profile::NameSource;
 use super::station::{DnsStation, send_to};
-use crate::base::{Outbox, SimTime};
-use crate::dns::name::CONTROLLERS;
-use crate::dns::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
-use crate::wire::NetbiosName;
-use crate::wire::name_calls::{LookupPart, LookupWay};
+use crate::name::CONTROLLERS;
+use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::{AskingProgram, LookupPart, LookupWay};
 
 /// What a look-up works with during one input.
 pub(super) struct SearchTurn<'a> {

@@ -1,11 +1,11 @@
 //! What all look-ups of a host share: its name, its settings with what a lease adds, and its cache.
 
 use super::io::{ResolverConfig, ResolverOutput};
-use crate::base::Outbox;
-use crate::dns::cache::AnswerCache;
-use crate::dns::{CLIENT_PORT, DnsMessage, DnsName, PORT};
+use crate::cache::AnswerCache;
+use crate::{CLIENT_PORT, DnsMessage, DnsName, PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
+use winstorm_base::Outbox;
 
 #[derive(Debug)]
 pub(super) struct DnsStation {

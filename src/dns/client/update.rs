@@ -2,8 +2,8 @@
 
 use super::io::ResolverOutput;
 use super::station::{DnsStation, send_to};
-use crate::base::{Outbox, SimDuration, SimTime};
-use crate::dns::{DnsBody, DnsMessage, DnsStatus};
+use crate::{DnsBody, DnsMessage, DnsStatus};
+use winstorm_base::{Outbox, SimDuration, SimTime};
 
 /// Seconds that others may keep its record (DefaultRegistrationTTL).
 const TTL: u32 = 1200;

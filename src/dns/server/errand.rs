@@ -1,11 +1,11 @@
 //! What a server has asked of others, and who waits for it.
 
-use crate::base::{SimDuration, SimTime};
-use crate::dns::{DnsBody, DnsMessage, DnsName, PORT};
-use crate::wire::name_service::{self, compose};
-use crate::wire::{NetbiosName, ScopeId};
+use crate::{DnsBody, DnsMessage, DnsName, PORT};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_wire::name_service::compose;
+use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
 /// A request that is not answered yet.
 #[derive(Clone, PartialEq, Eq, Debug)]

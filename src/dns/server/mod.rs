@@ -8,13 +8,13 @@ pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
 
 use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
-use crate::base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
-use crate::wire::name_service::{self, NamePacket, Opcode, Rcode};
-use crate::wire::{NetbiosName, ScopeId, Suffix};
 use errand::{DnsAsker, DnsErrand, ErrandKind};
 use replicas::ReplicaBacklog;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::{AnswerAt, seconds};
 
 /// How long a forwarder is waited for (ForwardingTimeout).

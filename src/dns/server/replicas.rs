@@ -1,9 +1,9 @@
 //! Updates on their way to the other servers of a zone. Active Directory's own replication is not simulated:
 //! each update is passed on as it came, one at a time, until it is confirmed.
 
-use crate::base::{SimDuration, SimTime};
-use crate::dns::{DnsBody, DnsMessage, DnsName};
+use crate::{DnsBody, DnsMessage, DnsName};
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
 
 /// Chosen: the delay of a change notification within a site.
 const RETRY: SimDuration = SimDuration::from_secs(15);

@@ -1,9 +1,9 @@
 //! What a server knows by itself: zones, and whom it asks for the rest.
 
-use crate::base::SimDuration;
-use crate::dns::{DnsAnswer, DnsName};
+use crate::{DnsAnswer, DnsName};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
 
 /// What a zone says of a name.
 #[derive(Clone, PartialEq, Eq, Debug)]

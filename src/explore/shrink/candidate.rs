@@ -1,10 +1,10 @@
 //! A scenario that is known to fail, and a change that might be made to it.
 
 use super::clause::Clause;
-use crate::base::SimTime;
-use crate::explore::fingerprint::Fingerprint;
-use crate::scenario::{DrawnStory, Plan};
+use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::{DrawnStory, Plan};
 
 /// How the label of a fault begins that stands for what a link or subnet lost of itself.
 pub(super) const OWN_LOSS: &str = "the usual loss on";

@@ -6,12 +6,12 @@ use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
 use super::cuts::hosts_of;
 use super::layout::inline;
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
-use crate::base::{SimDuration, SimTime, Stream, Streams};
-use crate::measure::definition::slug;
-use crate::scenario::document::override_value;
-use crate::scenario::grammar::Kind;
-use crate::scenario::{Boot, Choose, DrawnFault, WorkDeed, WorkloadRef};
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, Stream, Streams};
+use winstorm_scenario::document::override_value;
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::{Boot, Choose, DrawnFault, WorkDeed, WorkloadRef};
 
 /// Most occurrences that are written out: with more it is their number that matters.
 const FAULTS_MAX: usize = 2000;
@@ -75,7 +75,8 @@ fn fault_entry(best: &Specimen, drawn: &DrawnFault) -> Clause {
         let names =
             drawn.hosts.iter().map(|&host| ClauseForm::Text(best.plan.name_of(host).into()));
         let victims = entry.at_mut(&path);
-        victims.parts = names.map(|name| Clause::new("", name, Kind::Hosts)).collect();
+        victims.parts =
+            names.map(|name| Clause::new(&victims.vocabulary, "", name, Kind::Hosts)).collect();
         victims.form =
             if drawn.hosts.len() == 1 { victims.parts.remove(0).form } else { ClauseForm::List };
     }
@@ -100,7 +101,8 @@ pub(super) fn workloads_as_drawn(best: &Specimen) -> Vec<Candidate> {
 fn add_deed<'a>(scenario: &'a mut Clause, deed: &WorkDeed) -> &'a mut Clause {
     let list = scenario.set(deed.list, ClauseForm::List);
     let entry = format!("[{{ at = '{}', {} }}]", exactly(deed.at.0), deed.keys);
-    list.parts.extend(Clause::read("", &override_value(0, 0, &entry), list.kind).parts);
+    list.parts
+        .extend(Clause::read(&list.vocabulary, "", &override_value(0, 0, &entry), list.kind).parts);
     list.parts.last_mut().expect("the keys of a deed are TOML")
 }
 

@@ -1,10 +1,11 @@
 //! A scenario as a tree to be cut: each value with its kind by the grammar, and with what the control has in
 //! its place.
 
-use crate::scenario::document::{Item, Table, Toml, write_value};
-use crate::scenario::grammar::Kind;
-use crate::scenario::language::{EACH_OF, SCENARIO};
-use crate::scenario::{Span, each_alone};
+use std::sync::Arc;
+use winstorm_scenario::document::{Item, Table, Toml, write_value};
+use winstorm_scenario::grammar::{Kind, Vocabulary};
+use winstorm_scenario::language::{EACH_OF, SCENARIO};
+use winstorm_scenario::{Span, each_alone};
 
 /// The lists of what happens at a time.
 pub(super) const STORY: [&str; 2] = ["fault", "step"];
@@ -19,6 +20,8 @@ pub(super) type ClausePath = Vec<usize>;
 /// A key with its value, an item of a list, or the whole scenario.
 #[derive(Clone)]
 pub(super) struct Clause {
+    /// The keys that the plugins define, by which new children get their kinds.
+    pub vocabulary: Arc<Vocabulary>,
     /// Empty for an item.
     pub key: String,
     pub form: ClauseForm,
@@ -45,7 +48,7 @@ pub(super) enum ClauseForm {
 
 impl Clause {
     /// A sound document, with an entry of its own for each fault and step: in the order of the plan.
-    pub fn of_scenario(document: &Table) -> Clause {
+    pub fn of_scenario(vocabulary: &Arc<Vocabulary>, document: &Table) -> Clause {
         let mut document = document.clone();
         for list in document.entries.iter_mut().filter(|it| STORY.contains(&it.key.as_str())) {
             let alone = |item: &Item| match item.keys().get(EACH_OF) {
@@ -55,32 +58,44 @@ impl Clause {
             list.node.value = Toml::List(list.node.items().iter().flat_map(alone).collect());
         }
         let whole = Item { span: Span::default(), value: Toml::Table(document) };
-        Clause::read("", &whole, Kind::Table(&SCENARIO))
+        Clause::read(vocabulary, "", &whole, Kind::Table(&SCENARIO))
     }
 
-    pub fn new(key: &str, form: ClauseForm, kind: Kind) -> Clause {
+    pub fn new(vocabulary: &Arc<Vocabulary>, key: &str, form: ClauseForm, kind: Kind) -> Clause {
         let (key, parts, of_control) = (key.to_string(), Vec::new(), Vec::new());
-        Clause { key, form, parts, kind, is_needed: false, is_suspect: false, of_control }
+        Clause {
+            vocabulary: vocabulary.clone(),
+            key,
+            form,
+            parts,
+            kind,
+            is_needed: false,
+            is_suspect: false,
+            of_control,
+        }
     }
 
-    pub fn read(key: &str, item: &Item, kind: Kind) -> Clause {
+    pub fn read(vocabulary: &Arc<Vocabulary>, key: &str, item: &Item, kind: Kind) -> Clause {
         let kind = fitting(kind, item);
         let (form, parts) = match &item.value {
             Toml::Text(text) => (ClauseForm::Text(text.clone()), Vec::new()),
             Toml::List(items) => {
                 let each = if let Kind::List(each) = kind { *each } else { kind };
-                (ClauseForm::List, items.iter().map(|it| Clause::read("", it, each)).collect())
+                (
+                    ClauseForm::List,
+                    items.iter().map(|it| Clause::read(vocabulary, "", it, each)).collect(),
+                )
             }
             Toml::Table(table) => {
                 let parts = table.entries.iter().map(|entry| {
-                    let (kind, is_needed) = kind_below(kind, &entry.key);
-                    Clause { is_needed, ..Clause::read(&entry.key, &entry.node, kind) }
+                    let (kind, is_needed) = kind_below(vocabulary, kind, &entry.key);
+                    Clause { is_needed, ..Clause::read(vocabulary, &entry.key, &entry.node, kind) }
                 });
                 (ClauseForm::Table, parts.collect())
             }
             _ => (ClauseForm::Bare(write_value(item)), Vec::new()),
         };
-        Clause { parts, ..Clause::new(key, form, kind) }
+        Clause { parts, ..Clause::new(vocabulary, key, form, kind) }
     }
 
     pub fn text(&self) -> Option<&str> {
@@ -107,7 +122,8 @@ impl Clause {
     /// Gives a key of a table a form; one that is not there comes last.
     pub fn set(&mut self, key: &str, form: ClauseForm) -> &mut Clause {
         let place = self.place_of(key).unwrap_or_else(|| {
-            self.parts.push(Clause::new(key, form.clone(), kind_below(self.kind, key).0));
+            let (kind, _) = kind_below(&self.vocabulary, self.kind, key);
+            self.parts.push(Clause::new(&self.vocabulary, key, form.clone(), kind));
             self.parts.len() - 1
         });
         self.parts[place].form = form;
@@ -226,11 +242,11 @@ fn fitting(kind: Kind, item: &Item) -> Kind {
 }
 
 /// The kind of a key in a table, and whether the table needs it.
-fn kind_below(table: Kind, name: &str) -> (Kind, bool) {
+fn kind_below(vocabulary: &Vocabulary, table: Kind, name: &str) -> (Kind, bool) {
     match table {
         Kind::Named(_, each) => (*each, false),
-        Kind::Table(spec) => spec.find(name).map_or((Kind::Any, false), |key| {
-            let mut chosen = spec.choices.iter().flat_map(|choice| (choice.keys)());
+        Kind::Table(spec) => spec.find(vocabulary, name).map_or((Kind::Any, false), |key| {
+            let mut chosen = spec.choices.iter().flat_map(|choice| choice.keys(vocabulary));
             (key.kind, key.required || chosen.any(|key| key.name == name))
         }),
         _ => (Kind::Any, false),

@@ -17,12 +17,12 @@ use super::outcome::{ScenarioSize, ShrinkError, Shrunk, TriedChange};
 use super::search::{PANEL, Reduction, Shrinker};
 use super::times::{earlier_ends, rounder_times, shorter_pauses};
 use super::trial::{ControlRun, OTHER_SEEDS, Trial};
-use crate::explore::pool::in_order;
-use crate::measure::{ExpectationResult, RunResult};
-use crate::scenario::Plan;
+use crate::pool::in_order;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Up to which share of the budget, in percent, each part of the work may go on. What is cheap and sure to
 /// pay may take nearly all.
@@ -68,7 +68,15 @@ pub fn shrink(
 ) -> Result<Shrunk, ShrinkError> {
     let ShrinkOptions { threads, spent, log } = options;
     let (file, notes, controls) = (Path::new(&result.scenario), &plan.notes, Vec::new());
-    let mut trial = Trial { file, notes, controls, spent, stop_at: TIDY_UNTIL, runs: 0.into() };
+    let mut trial = Trial {
+        plugins: plan.plugins(),
+        file,
+        notes,
+        controls,
+        spent,
+        stop_at: TIDY_UNTIL,
+        runs: 0.into(),
+    };
     let mut first = original(&trial, plan, result, failure)?;
     trial.controls = controls_of(&trial, &mut first, &result.overrides)?;
     if trial.controls.is_empty() && first.demand == Demand::Enough {

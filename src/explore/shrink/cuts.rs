@@ -5,9 +5,9 @@ use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY, SWARM};
 use super::layout::inline;
 use super::times::story_of;
-use crate::scenario::expand::expand;
-use crate::scenario::grammar::Kind;
 use std::collections::BTreeSet;
+use winstorm_scenario::expand::expand;
+use winstorm_scenario::grammar::Kind;
 
 /// A list is cut into no more pieces than this: of thousands that are needed, one less is no gain.
 const PIECES_MAX: usize = 128;

@@ -3,7 +3,7 @@
 //! It has the order of a story: what is there, what happens, what must hold.
 
 use super::clause::{Clause, ClauseForm, EXPECT};
-use crate::scenario::document::{is_literal, quoted, quoted_key};
+use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 
 /// Longest line, but for a single value that is longer.
 pub(super) const COLUMNS_MAX: usize = 110;

@@ -3,10 +3,10 @@
 
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
 use super::layout::toml_of;
-use crate::measure::Note;
-use crate::scenario::document::{self, Item, Toml};
-use crate::scenario::{Mistakes, Plan, Span, load_text};
 use std::path::Path;
+use winstorm_scenario::document::{Item, Toml};
+use winstorm_scenario::metrics::Note;
+use winstorm_scenario::{Mistakes, Plan, Plugins, Span, document, load_text};
 
 /// How often mending may bring new mistakes to light.
 const ROUNDS_MAX: usize = 12;
@@ -16,12 +16,17 @@ const ROUNDS_MAX: usize = 12;
 ///
 /// # Errors
 /// A mistake that cannot be cut out.
-pub(super) fn mended(scenario: &mut Clause, file: &Path, known: &[Note]) -> Result<Plan, String> {
+pub(super) fn mended(
+    plugins: &Plugins,
+    scenario: &mut Clause,
+    file: &Path,
+    known: &[Note],
+) -> Result<Plan, String> {
     let expected = scenario.below(EXPECT).len();
     let mut why = String::new();
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
-        let loaded = load_text(file, text.clone(), &[], &[]).map(|sweep| sweep.plan);
+        let loaded = load_text(plugins, file, text.clone(), &[], &[]).map(|sweep| sweep.plan);
         let offsets: Vec<u32> = match &loaded {
             Ok(plan) => {
                 let is_new = |note: &&Note| known.iter().all(|it| it.message != note.message);

@@ -4,14 +4,14 @@ use super::candidate::{Demand, Specimen};
 use super::clause::Clause;
 use super::outcome::ShrinkError;
 use super::trial::{ControlRun, Rejection, Trial};
-use crate::base::{SimDuration, SimTime};
-use crate::explore::fingerprint::Fingerprint;
-use crate::measure::{ExpectationResult, RunResult};
-use crate::scenario::grammar::Kind;
-use crate::scenario::language::{FAULT, STEP, WORKLOAD};
-use crate::scenario::{DrawnStory, ExpectKind, How, Plan, SMALL, load_sweep};
+use crate::fingerprint::Fingerprint;
 use std::path::Path;
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::{DrawnStory, ExpectKind, How, Plan, Plugins, SMALL, load_sweep};
 
 /// The key behind which every protocol keeps the mistakes that can be planted into it.
 const PLANTED: &str = "planted";
@@ -28,10 +28,10 @@ impl From<Rejection> for ShrinkError {
 }
 
 /// The file with these overrides, and without what speaks of other runs than this one.
-fn baked(file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
-    let loaded =
-        load_sweep(file, overrides, &[]).map_err(|all| Rejection::Unsound(all.to_string()))?;
-    let mut scenario = Clause::of_scenario(loaded.document());
+fn baked(plugins: &Plugins, file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
+    let loaded = load_sweep(plugins, file, overrides, &[])
+        .map_err(|all| Rejection::Unsound(all.to_string()))?;
+    let mut scenario = Clause::of_scenario(plugins.vocabulary(), loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |clause| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];
@@ -49,7 +49,7 @@ pub(super) fn original(
     result: &RunResult,
     failure: &ExpectationResult,
 ) -> Result<Specimen, Rejection> {
-    let mut scenario = baked(trial.file, &result.overrides)?;
+    let mut scenario = baked(trial.plugins, trial.file, &result.overrides)?;
     let rewritten = Arc::new(trial.load(&mut scenario)?);
     let wanted = Specimen {
         scenario,
@@ -82,6 +82,7 @@ fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
 
 /// The scenario with something marked as suspect, and what that is: planted mistakes, each override, all.
 fn suspects(
+    plugins: &Plugins,
     scenario: &Clause,
     file: &Path,
     overrides: &[String],
@@ -94,7 +95,7 @@ fn suspects(
     let overridden = choices.into_iter().filter_map(move |left_out| {
         let rest = Vec::from_iter(overrides.iter().filter(|set| !left_out.contains(set)).cloned());
         let mut marked = scenario.clone();
-        marked.contrast(&baked(file, &rest).ok()?);
+        marked.contrast(&baked(plugins, file, &rest).ok()?);
         // A control that kept its whole story, or its length, would not shrink along.
         marked.of_control.retain(|it| scenario.get(&it.key).is_none());
         marked.parts.iter_mut().filter(|it| it.is_needed).for_each(|it| it.is_suspect = false);
@@ -111,7 +112,7 @@ pub(super) fn controls_of(
     overrides: &[String],
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
-    for (what, scenario) in suspects(&it.scenario.clone(), trial.file, overrides) {
+    for (what, scenario) in suspects(trial.plugins, &it.scenario.clone(), trial.file, overrides) {
         let (marked, control) = (Specimen { scenario, ..it.clone() }, ControlRun::Without(what));
         if trial.passes(&marked, &control)? {
             (*it, controls) = (marked, vec![control]);

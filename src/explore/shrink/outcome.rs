@@ -3,11 +3,11 @@
 use super::candidate::Specimen;
 use super::clause::{Clause, ClauseForm};
 use super::layout::{COLUMNS_MAX, roomy_toml_of, toml_of};
-use crate::base::{SimDuration, visible};
-use crate::explore::fingerprint::Fingerprint;
-use crate::scenario::Plan;
+use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
+use winstorm_base::{SimDuration, visible};
+use winstorm_scenario::Plan;
 
 /// What is seen at a glance. Headers and empty lines are given up for that.
 const SCREEN_LINES: usize = 25;

@@ -7,11 +7,11 @@ use super::chance::variant;
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
-use crate::base::Streams;
-use crate::explore::pool::in_order;
+use crate::pool::in_order;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use winstorm_base::Streams;
 
 /// Seeds 1 to this are the panel, by which the search sees how much a failure depends on the seed.
 pub(super) const PANEL: u64 = 24;

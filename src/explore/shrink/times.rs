@@ -2,9 +2,9 @@
 
 use super::candidate::{Candidate, Demand, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY};
-use crate::base::{SimDuration, Stream};
-use crate::scenario::grammar::Kind;
-use crate::scenario::values;
+use winstorm_base::{SimDuration, Stream};
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::values;
 
 // All times here are nanoseconds.
 const MILLI: u64 = SimDuration::from_millis(1).0;

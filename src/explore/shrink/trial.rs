@@ -7,15 +7,15 @@ use super::candidate::{Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, EXPECT};
 use super::mend::mended;
 use super::times::{time_at, time_form};
-use crate::base::SimTime;
-use crate::explore::fingerprint::Fingerprint;
-use crate::explore::run::{RunOptions, run};
-use crate::measure::{ExpectationResult, Note, RunResult, Verdict};
-use crate::scenario::{DrawnStory, Plan, Undo};
+use crate::fingerprint::Fingerprint;
+use crate::run::{RunOptions, run};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
+use winstorm_scenario::{DrawnStory, Plan, Plugins, Undo};
 
 /// Seeds among which one that passes is looked for.
 pub(super) const OTHER_SEEDS: u64 = 8;
@@ -54,6 +54,7 @@ pub(super) enum Rejection {
 
 /// Runs scenarios and judges them.
 pub(super) struct Trial<'a> {
+    pub plugins: &'a Plugins,
     /// Where the original stands.
     pub file: &'a Path,
     /// The notes of the original, which a smaller one may have too.
@@ -85,7 +86,7 @@ impl Trial<'_> {
 
     /// The plan of a scenario, which is mended for it.
     pub fn load(&self, scenario: &mut Clause) -> Result<Plan, Rejection> {
-        mended(scenario, self.file, self.notes).map_err(Rejection::Unsound)
+        mended(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
     }
 
     fn run(

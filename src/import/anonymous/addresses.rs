@@ -3,11 +3,11 @@
 //! Blocks of 16 bits, or a wider subnet, move as a whole to room that the network does not use. So subnets,
 //! ranges and rows of machines stay what they were, and nothing tells whose block it was.
 
-use crate::net::Prefix;
-use crate::wire::is_a_host;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
+use winstorm_base::Prefix;
+use winstorm_wire::is_a_host;
 
 const BLOCK_BITS: u8 = 16;
 /// Where private blocks go, if they fit: from 10.64 on, 172.16/12.

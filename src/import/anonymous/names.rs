@@ -4,9 +4,9 @@
 //! machines, too long, or not fit for DNS still is. New words are drawn in the order in which the old ones
 //! come up, and are not computed from them: nobody can test a guess against them.
 
-use crate::base::{Stream, Streams};
-use crate::wire::CodePage;
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{Stream, Streams};
+use winstorm_wire::CodePage;
 
 /// Names that mean the same in every network.
 const WELL_KNOWN: [&str; 5] =

@@ -6,8 +6,8 @@
 
 use super::fields::number_in;
 use super::lines::Objection;
-use crate::import::facts::{ClientFact, Export};
-use crate::wire::browse::ServerType;
+use crate::facts::{ClientFact, Export};
+use winstorm_browser::wire::browse::ServerType;
 
 pub(super) fn is_typical(line: &str) -> bool {
     split(line).is_some()

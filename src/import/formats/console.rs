@@ -5,12 +5,13 @@
 //! ```
 //! Words and dates are in the console's language, and nothing is surely quoted: the bracket is the anchor.
 
-use super::fields::{self, address, at_bracket, contains_any};
+use super::fields;
+use super::fields::{address, at_bracket, contains_any};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{Export, RecordFact};
-use crate::wins::{MEMBERS_MAX, NameKind, RecordState};
-use crate::wire::{NetbiosName, Suffix, is_a_host};
+use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
+use winstorm_wire::{NetbiosName, Suffix, is_a_host};
 
 const SEPARATORS: [char; 3] = ['\t', ',', ';'];
 

@@ -1,13 +1,15 @@
 //! Which format a file has, and which encoding.
 
 use super::lines::{Objection, lines};
-use super::{browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh};
-use super::{smb_conf, tdb, wins_dat, winsdmp, zone};
-use crate::import::facts::Export;
-use crate::registry::reg_file_text;
-use crate::wire::CodePage;
-use crate::wire::lmhosts::letters_of;
+use super::{
+    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
+    wins_dat, winsdmp, zone,
+};
+use crate::facts::Export;
 use thiserror::Error;
+use winstorm_netbios::wire::lmhosts::letters_of;
+use winstorm_registry::reg_file_text;
+use winstorm_wire::CodePage;
 
 /// Lines of a file: enough for the LDIF of 300,000 records.
 const LINES_MAX: usize = 5_000_000;

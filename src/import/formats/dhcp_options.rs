@@ -1,14 +1,15 @@
 //! What the configurations of all DHCP servers share: options by number (RFC 2132), scopes, reservations.
 
-use super::fields::{self, number};
+use super::fields;
+use super::fields::number;
 use super::lines::{ExportLine, Objection, Understood, place_of};
-use crate::base::SimDuration;
-use crate::import::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
-use crate::import::facts::{ReservationFact, ScopeFact};
-use crate::net::Prefix;
-use crate::wire::name_service::NodeType;
-use crate::wire::{ScopeId, is_a_host};
+use crate::facts::{
+    Cite, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, ScopeFact,
+};
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{ScopeId, is_a_host};
 
 pub(super) const ROUTERS: u16 = 3;
 pub(super) const DNS_SERVERS: u16 = 6;

@@ -1,9 +1,10 @@
 //! What `Export-DhcpServer` writes (Windows Server 2012 and later).
 
 use super::dhcp_options::LEASE;
-use super::fields::{self, address, number};
+use super::fields;
+use super::fields::{address, number};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{DhcpServerFact, Export, OptionFacts};
+use crate::facts::{DhcpServerFact, Export, OptionFacts};
 use roxmltree::{Document, Node};
 
 /// Elements within each other: an export has 10, and the parser calls itself for each.

@@ -2,10 +2,11 @@
 //!
 //! Statements end in `;`, blocks stand in braces. A block's options hold for all in it, wherever they stand.
 
-use super::dhcp_options::{self as code, FOR_SOME};
-use super::fields::{self, address, before_comment, is_among, starts_with_any};
+use super::dhcp_options::FOR_SOME;
+use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::import::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use super::{dhcp_options as code, fields};
+use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Blocks within each other.

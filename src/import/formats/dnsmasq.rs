@@ -2,10 +2,10 @@
 //!
 //! Ranges and hosts set tags, and options ask for them, in any order: so options are read last.
 
-use super::dhcp_options as code;
-use super::fields::{self, address, before_comment, is_among, starts_with_any};
+use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
+use super::{dhcp_options as code, fields};
+use crate::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

@@ -1,11 +1,10 @@
 //! Fields that several formats have: words, numbers, addresses, names, states.
 
 use super::lines::Understood;
-use crate::base::{SimDuration, WallTime};
-use crate::net::Prefix;
-use crate::wins::RecordState;
-use crate::wire::{CodePage, NetbiosName, ScopeId, Suffix};
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_netbios::wins::RecordState;
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
 /// The words of a line. Quotes hold a word together and are dropped; braces do and are kept.
 pub(super) fn words(text: &str) -> Vec<String> {

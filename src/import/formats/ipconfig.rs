@@ -4,11 +4,12 @@
 //! wrong code page spoils.
 
 use super::dhcp_options::NETBIOS_SCOPE;
-use super::fields::{self, addresses_in, contains_any, dns_name, starts_with_any};
+use super::fields;
+use super::fields::{addresses_in, contains_any, dns_name, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{ClientFact, Export, MachineRef};
-use crate::wire::is_a_host;
-use crate::wire::name_service::NodeType;
+use crate::facts::{ClientFact, Export, MachineRef};
+use winstorm_wire::is_a_host;
+use winstorm_wire::name_service::NodeType;
 
 #[derive(Copy, Clone, PartialEq)]
 enum IpconfigLabel {

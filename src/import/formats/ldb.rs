@@ -1,14 +1,15 @@
 //! Entries of `wins.ldb` and `wins_config.ldb` of a Samba domain controller (measured on Samba 4.17), and
 //! their text as `ldbsearch` prints it (RFC 2849).
 
-use super::fields::{self, address, is_among, number, starts_with_any, two_bits};
+use super::fields;
+use super::fields::{address, is_among, number, starts_with_any, two_bits};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{Export, MachineRef, RecordFact, SettingValue};
-use crate::wins::{NameKind, RecordState};
-use crate::wire::name_service::NodeType;
-use crate::wire::{Suffix, is_a_host};
+use crate::facts::{Export, MachineRef, RecordFact, SettingValue};
 use chrono::NaiveDateTime;
 use std::collections::BTreeMap;
+use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{Suffix, is_a_host};
 
 /// Bits of a partner's `type`.
 const PULL: u8 = 1;

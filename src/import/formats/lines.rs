@@ -1,10 +1,11 @@
 //! Numbered lines, and how readers put down what they make of them.
 
-use crate::base::visible;
-use crate::import::facts::{Cite, Export, ExportRemark, MachineRef, RecordFact, RemarkKind};
-use crate::import::facts::{PartnerFact, WinsServerFact};
-use crate::wins::{NameKind, RecordState};
-use crate::wire::is_a_host;
+use crate::facts::{
+    Cite, Export, ExportRemark, MachineRef, PartnerFact, RecordFact, RemarkKind, WinsServerFact,
+};
+use winstorm_base::visible;
+use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_wire::is_a_host;
 
 /// Characters of a line that a remark shows.
 const QUOTED_MAX: usize = 160;

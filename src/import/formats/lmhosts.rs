@@ -1,12 +1,14 @@
-//! LMHOSTS files of Windows and of Samba, as [`crate::wire::lmhosts`] reads them.
+//! LMHOSTS files of Windows and of Samba, as [`winstorm_netbios::wire::lmhosts`] reads them.
 //!
 //! `NAME#20` is a suffix to Samba and a comment to Windows; a file with keywords is one of Windows.
 
 use super::fields::{address, contains_any};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::import::facts::Export;
-use crate::wire::Suffix;
-use crate::wire::lmhosts::{LmhostsLine, LmhostsMistake, LmhostsSkip, misread, read_lines};
+use crate::facts::Export;
+use winstorm_netbios::wire::lmhosts::{
+    LmhostsLine, LmhostsMistake, LmhostsSkip, misread, read_lines,
+};
+use winstorm_wire::Suffix;
 
 const KEYWORDS: [&str; 6] = ["#PRE", "#DOM:", "#MH", "#SG:", "#NOFNR", "#INCLUDE"];
 

@@ -5,12 +5,13 @@
 //! ```
 //! What a line leaves out at its beginning is as in the line before.
 
-use super::fields::{self, at_bracket, contains_any, is_among, starts_with_any};
+use super::fields::{at_bracket, contains_any, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
-use super::netsh_dhcp::{self, ShownOptions};
+use super::netsh_dhcp::ShownOptions;
 use super::netsh_show::ShownWins;
 use super::netsh_wins::WinsScript;
-use crate::import::facts::{Export, MachineRef};
+use super::{fields, netsh_dhcp};
+use crate::facts::{Export, MachineRef};
 use std::net::Ipv4Addr;
 
 const VERBS: &str = "add set delete show init initiate check dump reset";

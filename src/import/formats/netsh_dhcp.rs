@@ -1,8 +1,9 @@
 //! The commands of a `netsh dhcp server dump`, and the blocks of `show optionvalue`.
 
-use super::fields::{self, address, is_among, number, starts_with_any};
+use super::fields;
+use super::fields::{address, is_among, number, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::net::Ipv4Addr;
 
 /// What dumps add and set besides.

@@ -4,13 +4,14 @@
 //! Layouts are not documented and labels may be translated, so records are known by their values. Dates
 //! are in the regional form of whoever asked, and are not read.
 
-use super::fields::{self, address, addresses_in, at_bracket, contains_any, starts_with_any};
+use super::fields;
+use super::fields::{address, addresses_in, at_bracket, contains_any, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
-use crate::import::facts::{Export, MachineRef, RecordFact};
-use crate::wins::{NameKind, RecordState};
-use crate::wire::Suffix;
-use crate::wire::name_service::NodeType;
+use crate::facts::{Export, MachineRef, RecordFact};
 use std::net::Ipv4Addr;
+use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_wire::Suffix;
+use winstorm_wire::name_service::NodeType;
 
 /// How lines begin that count, explain or head a table.
 const COUNTS_AND_TITLES: [&str; 14] = [

@@ -1,12 +1,13 @@
 //! The commands of `netsh wins server` that set something (TechNet cc779375, cc779856).
 
-use super::fields::{self, number};
+use super::fields;
+use super::fields::number;
 use super::lines::{ExportLine, Objection, Understood};
-use crate::base::SimDuration;
-use crate::import::facts::{Cite, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
-use crate::wins::NameKind;
-use crate::wire::Suffix;
+use crate::facts::{Cite, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
 use std::collections::BTreeMap;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::NameKind;
+use winstorm_wire::Suffix;
 
 /// Commands with their tags, in the order that arguments without tags have.
 const TAGS: [(&str, &str); 18] = [

@@ -1,10 +1,11 @@
 //! `smb.conf`, best as `testparm -s` prints it (smb.conf(5)): one Samba machine.
 
 use super::dhcp_options::NETBIOS_SCOPE;
-use super::fields::{self, address, is_among, starts_with_any};
+use super::fields;
+use super::fields::{address, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::import::facts::{Cite, ClientFact, Export, SettingValue, WinsServerFact};
-use crate::wire::name_service::NodeType;
+use crate::facts::{Cite, ClientFact, Export, SettingValue, WinsServerFact};
+use winstorm_wire::name_service::NodeType;
 
 /// What testparm says before the settings.
 const FRAME: [&str; 5] =

@@ -7,14 +7,14 @@
 //! ```
 //! All numbers have 32 bits, lowest byte first. Chains are followed, because free room holds old records.
 
-use super::ldb::{self, LdbEntry};
+use super::ldb::LdbEntry;
 use super::lines::{ExportLine, Objection, Understood};
-use super::{fields, wins_dat};
-use crate::base::LittleEndian;
-use crate::import::facts::{Export, RecordFact};
-use crate::wins::RecordState;
-use crate::wire::Suffix;
+use super::{fields, ldb, wins_dat};
+use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::LittleEndian;
+use winstorm_netbios::wins::RecordState;
+use winstorm_wire::Suffix;
 
 pub(super) const SIGNATURE: &[u8] = b"TDB file\n";
 const CHAIN_COUNT_AT: usize = 36;

@@ -4,13 +4,14 @@
 //! "NAME#20" time-of-death address.. flagsR
 //! ```
 
-use super::fields::{self, number, number_in};
+use super::fields;
+use super::fields::{number, number_in};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::base::SimDuration;
-use crate::import::facts::{Export, MachineRef, RecordFact};
-use crate::wins::NameKind;
-use crate::wire::Suffix;
-use crate::wire::name_service::NbFlags;
+use crate::facts::{Export, MachineRef, RecordFact};
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::NameKind;
+use winstorm_wire::Suffix;
+use winstorm_wire::name_service::NbFlags;
 
 /// The flag of the server's own names.
 const PERMANENT: u8 = 0x02;

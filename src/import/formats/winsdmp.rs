@@ -4,11 +4,12 @@
 //! owner,"name",suffix,length,type,state,version high,version low,static,time stamp,count,address,..
 //! ```
 
-use super::fields::{self, address, number, number_in};
+use super::fields;
+use super::fields::{address, number, number_in};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::import::facts::{Export, RecordFact};
-use crate::wins::NameKind;
-use crate::wire::Suffix;
+use crate::facts::{Export, RecordFact};
+use winstorm_netbios::wins::NameKind;
+use winstorm_wire::Suffix;
 
 /// The length field of a name without a scope.
 const UNSCOPED_LENGTH: u32 = 17;

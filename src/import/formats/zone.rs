@@ -4,9 +4,9 @@
 
 use super::fields::{address, before_comment, dns_name, duration, is_among};
 use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::base::{BigEndian, SimDuration};
-use crate::dns::CONTROLLERS;
-use crate::import::facts::{Cite, Export, WinsLookupFact, ZoneFact};
+use crate::facts::{Cite, Export, WinsLookupFact, ZoneFact};
+use winstorm_base::{BigEndian, SimDuration};
+use winstorm_dns::CONTROLLERS;
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
     NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";

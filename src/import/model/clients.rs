@@ -3,11 +3,11 @@
 use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::records::can_be_written;
 use super::zones::is_dns_name;
-use crate::import::facts::{ClientFact, Export, OptionFacts};
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, Suffix};
+use crate::facts::{ClientFact, Export, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// WINS servers of one client (Q870623); as many DNS servers are more than any asks.
 const SERVERS_MAX: usize = 12;

@@ -1,12 +1,12 @@
 //! Who asks for what, how often.
 
 use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
-use crate::base::SimDuration;
-use crate::dns::CONTROLLERS;
-use crate::import::facts::Export;
-use crate::wire::{NetbiosName, Suffix};
+use crate::facts::Export;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_dns::CONTROLLERS;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Minutes between two look-ups of a name. More would only meet the cache; fewer would not show in a run.
 const PACES: [u64; 5] = [1, 2, 5, 10, 30];

@@ -3,13 +3,13 @@
 
 use super::clients::STAND_IN;
 use super::network::{ImportedName, ImportedNetwork, joined};
-use crate::import::facts::{Cite, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
-use crate::measure::figures::{so_many, some_of};
+use crate::facts::{Cite, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
 use crate::traffic::is_host_name;
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::figures::{so_many, some_of};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl ImportedNetwork {
     /// Who asked WINS uses it; and where no answer was seen, the name is taken to exist.

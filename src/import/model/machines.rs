@@ -2,13 +2,13 @@
 
 use super::network::{ImportedNetwork, ScopedName, is_usable, joined};
 use super::records::can_be_written;
-use crate::import::facts::{Cite, ClientFact, MachineRef, RecordFact, ReservationFact};
+use crate::facts::{Cite, ClientFact, MachineRef, RecordFact, ReservationFact};
 use crate::traffic::is_host_name;
-use crate::wins::NameKind;
-use crate::wire::browse::ServerType;
-use crate::wire::{NetbiosName, ScopeId, Suffix};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_browser::wire::browse::ServerType;
+use winstorm_netbios::wins::NameKind;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Names of one host. They are registered one after the other, and all must be there within minutes.
 const HOST_NAMES_MAX: usize = 64;

@@ -1,14 +1,13 @@
 //! The one network that all sources describe.
 
-use crate::base::SimDuration;
-use crate::import::facts::*;
-use crate::net::Prefix;
-use crate::wire::lmhosts::LmhostsMapping;
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, ScopeId, Suffix, is_a_host};
+use crate::facts::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration};
+use winstorm_netbios::wire::lmhosts::LmhostsMapping;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix, is_a_host};
 
 /// Machines of unknown address are counted on from here: a range for tests (RFC 2544).
 const INVENTED_FROM: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);

@@ -1,12 +1,12 @@
 //! Who replicates with whom: as configured, and as it must be for records to be where they are.
 
 use super::network::ImportedNetwork;
-use crate::base::SimDuration;
-use crate::import::facts::{PartnerFact, SettingValue};
-use crate::wins::{PULL_INTERVAL, UPDATE_COUNT};
+use crate::facts::{PartnerFact, SettingValue};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
 /// What `after_changes` takes.
 const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;

@@ -1,23 +1,23 @@
 //! Databases become one; and in the end each of its records is registered, entered by hand, or marked.
 
 use super::network::{ImportedNetwork, ScopedName, joined};
-use crate::import::facts::{Export, RecordFact};
-use crate::wins::{MEMBERS_MAX, NameKind, RecordState};
-use crate::wire::lmhosts::LmhostsMapping;
-use crate::wire::{NetbiosName, ScopeId, Suffix};
+use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
+use winstorm_netbios::wire::lmhosts::LmhostsMapping;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl RecordFact {
     pub(super) fn key(&self) -> ScopedName {
         (self.name, self.scope.clone())
     }
 
-    pub(in crate::import) fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.state == RecordState::Active
     }
 
-    pub(in crate::import) fn is_group(&self) -> bool {
+    pub(crate) fn is_group(&self) -> bool {
         matches!(self.kind, NameKind::Group | NameKind::InternetGroup)
     }
 

@@ -1,15 +1,15 @@
 //! The WINS servers: whoever is configured as one, owns records, or is named to clients.
 
 use super::network::{ImportedNetwork, ImportedServer, is_usable};
-use crate::import::facts::{Export, MachineRef, SettingValue, WinsServerFact};
-use crate::scenario::check::fits;
-use crate::scenario::document::override_value;
-use crate::wins::world::words::PARAMETERS;
-use crate::wins::{WinsProfile, WinsVersion};
+use crate::facts::{Export, MachineRef, SettingValue, WinsServerFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_netbios::wins::model::words::PARAMETERS;
+use winstorm_netbios::wins::{WinsProfile, WinsVersion};
+use winstorm_scenario::check::fits;
+use winstorm_scenario::document::override_value;
 
 impl ImportedNetwork {
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
@@ -220,8 +220,10 @@ impl ImportedNetwork {
 
 fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> bool {
     let (node, mut changed) = (override_value(0, 0, &value.to_string()), profile.clone());
-    let is_allowed =
-        PARAMETERS.keys.iter().any(|it| it.name == key && fits(&node, &it.kind).is_ok());
+    let is_allowed = PARAMETERS
+        .keys
+        .iter()
+        .any(|it| it.name == key && fits(&Default::default(), &node, &it.kind).is_ok());
     let is_good =
         is_allowed && PARAMETERS.set(&mut changed, key, &node) && changed.validate().is_ok();
     if is_good {

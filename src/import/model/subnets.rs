@@ -1,10 +1,10 @@
 //! Subnets: those of DHCP scopes and masks, then as many more as it takes to give every machine one.
 
 use super::network::{ImportedNetwork, ImportedSubnet, is_usable, joined};
-use crate::import::facts::{Cite, Export, OptionFacts, ScopeFact};
-use crate::net::Prefix;
+use crate::facts::{Cite, Export, OptionFacts, ScopeFact};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::Prefix;
 
 /// First and last addresses, in order, with gaps between them.
 pub type AddressRuns = Vec<(Ipv4Addr, Ipv4Addr)>;

@@ -2,12 +2,10 @@
 //! never like safety.
 
 use super::network::{ImportedNetwork, is_usable, joined};
-use crate::dns::{CONTROLLERS, DnsName};
-use crate::import::facts::{
-    Cite, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
-};
+use crate::facts::{Cite, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_dns::{CONTROLLERS, DnsName};
 
 const GLOBAL_NAMES: &str = "globalnames";
 

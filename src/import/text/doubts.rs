@@ -2,8 +2,8 @@
 
 use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
-use crate::import::facts::{Export, ExportRemark, RemarkKind};
-use crate::import::model::{ImportedNetwork, joined};
+use crate::facts::{Export, ExportRemark, RemarkKind};
+use crate::model::{ImportedNetwork, joined};
 use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 

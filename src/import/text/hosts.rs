@@ -3,14 +3,14 @@
 use super::page::{TomlPage, address_texts, list, name_text, text};
 use super::templates::{HostTemplate, templates};
 use crate::audit::fits_dns;
-use crate::import::model::{ImportedHost, ImportedNetwork};
-use crate::measure::figures::some_of;
-use crate::scenario::document::quoted_key;
-use crate::wire::lmhosts::LmhostsMapping;
-use crate::wire::name_service::NodeType;
-use crate::wire::{NetbiosName, Suffix};
+use crate::model::{ImportedHost, ImportedNetwork};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::figures::some_of;
+use winstorm_netbios::wire::lmhosts::LmhostsMapping;
+use winstorm_scenario::document::quoted_key;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// WINS servers that every version takes (Q870623).
 const USUAL_SERVERS_MAX: usize = 2;

@@ -10,14 +10,14 @@ mod templates;
 
 use super::facts::Export;
 use super::model::{ImportedNetwork, joined};
-use crate::measure::figures::{so_many, some_of};
-use crate::scenario::document::quoted_key;
-use crate::wire::CodePage;
 use doubts::DoubtList;
 use hosts::{DomainIds, HostChapter, HostEntry};
 use page::{TomlPage, text};
 use plans::PlanTimes;
 use std::collections::BTreeSet;
+use winstorm_base::figures::{so_many, some_of};
+use winstorm_scenario::document::quoted_key;
+use winstorm_wire::CodePage;
 
 /// Items of a list of doubts that the summary has.
 const TOLD_MAX: usize = 5;

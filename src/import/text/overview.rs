@@ -2,12 +2,12 @@
 
 use super::hosts::{HostChapter, HostEntry};
 use super::page::TomlPage;
-use crate::import::model::{ImportedNetwork, ImportedSubnet};
-use crate::measure::figures::{so_many, some_of};
-use crate::wire::Suffix;
+use crate::model::{ImportedNetwork, ImportedSubnet};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::figures::{so_many, some_of};
+use winstorm_wire::Suffix;
 
 /// Rows of each of the three tables.
 const ROWS_MAX: usize = 7;

@@ -1,10 +1,10 @@
 //! TOML with comments, in lines that fit a screen.
 
-use crate::base::visible;
-use crate::scenario::document::quoted;
-use crate::wire::NetbiosName;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
+use winstorm_base::visible;
+use winstorm_scenario::document::quoted;
+use winstorm_wire::NetbiosName;
 
 const COLUMNS: usize = 110;
 

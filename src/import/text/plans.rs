@@ -6,11 +6,11 @@
 use super::page::{TomlPage, name_text, text};
 use super::templates::templates;
 use crate::audit::fits_dns;
-use crate::base::SimDuration;
-use crate::import::model::{ImportedNetwork, ImportedSubnet};
+use crate::model::{ImportedNetwork, ImportedSubnet};
 use crate::traffic::is_host_name;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
 
 const HOUR: SimDuration = SimDuration::from_hours(1);
 /// How long it takes to put another server in the place of one.

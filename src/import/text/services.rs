@@ -2,16 +2,14 @@
 
 use super::page::{TomlPage, address_texts, list, name_text, range_text, text};
 use super::templates::templates;
-use crate::base::SimDuration;
-use crate::import::facts::{RecordFact, ScopeFact, SettingValue};
-use crate::import::model::{
-    ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, runs, without,
-};
-use crate::scenario::document::quoted_key;
-use crate::wins::NameKind;
-use crate::wire::Suffix;
+use crate::facts::{RecordFact, ScopeFact, SettingValue};
+use crate::model::{ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, runs, without};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::NameKind;
+use winstorm_scenario::document::quoted_key;
+use winstorm_wire::Suffix;
 
 /// Longer than any run.
 const FOR_EVER: SimDuration = SimDuration::from_days(999);

@@ -1,6 +1,6 @@
 //! Many machines in few words: `desk-{01..20,23}`, `{anna,bert,carl}`.
 
-use crate::import::model::ImportedNetwork;
+use crate::model::ImportedNetwork;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

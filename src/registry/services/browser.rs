@@ -3,7 +3,7 @@
 
 use super::unread::{ANY, ServiceKey};
 use super::{Parameter, Reading, SettingsReader, parameters};
-use crate::registry::{KeyPath, Registry, Value};
+use crate::{KeyPath, Registry, Value};
 
 /// The key of the browser's parameters.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Browser\Parameters";

@@ -5,7 +5,7 @@
 
 use super::super::path::{KeyPath, PathError};
 use super::{Parameter, parameters};
-use crate::registry::Value;
+use crate::Value;
 
 /// The key above those of the services.
 pub const SERVICES: &str = r"System\CurrentControlSet\Services";

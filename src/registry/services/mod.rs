@@ -231,17 +231,17 @@ macro_rules! parameters {
 
             /// Reads the values of this key.
             pub fn read(
-                registry: &$crate::registry::Registry,
-                path: &$crate::registry::KeyPath,
-            ) -> $crate::registry::services::Reading<Self> {
-                let mut reader = $crate::registry::services::SettingsReader::new(registry);
+                registry: &$crate::Registry,
+                path: &$crate::KeyPath,
+            ) -> $crate::services::Reading<Self> {
+                let mut reader = $crate::services::SettingsReader::new(registry);
                 let is = Self::read_with(&mut reader, path);
                 reader.done(is)
             }
 
             fn read_with(
-                reader: &mut $crate::registry::services::SettingsReader<'_>,
-                path: &$crate::registry::KeyPath,
+                reader: &mut $crate::services::SettingsReader<'_>,
+                path: &$crate::KeyPath,
             ) -> Self {
                 $( let $field = reader.get(path, $name); )*
                 Self { $( $field ),* }
@@ -260,11 +260,11 @@ macro_rules! parameters {
             /// Makes the values of this key say the same. The key is made if it is missing.
             pub fn write(
                 &self,
-                registry: &mut $crate::registry::Registry,
-                path: &$crate::registry::KeyPath,
-            ) -> Result<(), $crate::registry::RegistryError> {
+                registry: &mut $crate::Registry,
+                path: &$crate::KeyPath,
+            ) -> Result<(), $crate::RegistryError> {
                 registry.create(path)?;
-                $( $crate::registry::services::put(registry, path, $name, self.$field.as_ref())?; )*
+                $( $crate::services::put(registry, path, $name, self.$field.as_ref())?; )*
                 Ok(())
             }
         }

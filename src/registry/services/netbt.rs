@@ -2,9 +2,9 @@
 
 use super::unread::{ANY, ServiceKey};
 use super::{Reading, SettingsReader, parameters};
-use crate::registry::{KeyPath, Registry};
-use crate::wire::{NameError, ScopeId};
+use crate::{KeyPath, Registry};
 use std::net::Ipv4Addr;
+use winstorm_wire::{NameError, ScopeId};
 
 /// The name of the service.
 pub const SERVICE: &str = "NetBT";

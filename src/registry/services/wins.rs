@@ -8,7 +8,7 @@ use super::super::path::KeyPath;
 use super::super::tree::Registry;
 use super::unread::{ANY, ServiceKey};
 use super::{ADDRESS_KEY, Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
-use crate::registry::Value;
+use crate::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

@@ -1,8 +1,8 @@
 //! Lanes over time, with faults, steps and the failure as marks above them.
 
-use crate::measure::{By, LaneTone, RunResult, TimeLane};
-use crate::report::format::{clock, escape, grouped};
-use crate::report::html::Html;
+use crate::format::{clock, escape, grouped};
+use crate::html::Html;
+use winstorm_scenario::metrics::{By, LaneTone, RunResult, TimeLane};
 
 /// Bars that all lanes share; what a lane has beyond its part is one bar that says so.
 const BARS_MAX: usize = 8_000;

@@ -1,13 +1,13 @@
 //! The message diagram: its rows as data, which `page.js` draws as far as they are in sight.
 
-use crate::base::{ActorId, SimTime};
-use crate::measure::{Excerpt, Incident, IncidentKind, Letter, RunResult};
-use crate::report::command::again;
-use crate::report::format::{clock, escape};
-use crate::report::html::Html;
-use crate::scenario::{HostRef, Plan};
+use crate::command::again;
+use crate::format::{clock, escape};
+use crate::html::Html;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, Letter, RunResult};
+use winstorm_scenario::{HostRef, Plan};
 
 /// Values by the order in which they came first: rows have their numbers.
 struct Numbering<T>(BTreeMap<T, usize>);

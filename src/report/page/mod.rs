@@ -5,14 +5,16 @@ mod lanes;
 mod messages;
 mod network;
 
-use super::Chart;
 use super::command::{about_failure, again};
 use super::format::{called_in, clock, date, duration, escape, grouped, so_many, title_of, value};
 use super::html::{Html, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
-use super::timeline::{self, fault_figures};
-use crate::measure::{Explanation, FaultSpan, LaneTone, Measure, Reason, RunResult, TimeLane};
-use crate::scenario::Plan;
+use super::timeline::fault_figures;
+use super::{Chart, timeline};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{
+    Explanation, FaultSpan, LaneTone, Measure, Reason, RunResult, TimeLane,
+};
 
 /// More rows of the timeline than this are in `timeline.txt`.
 const ENTRIES_MAX: usize = 500;

@@ -1,11 +1,11 @@
 //! The plan of the network: a card for each subnet and router, and beside them a rail for each connection. It
 //! is laid out by the browser, so that it fits any width and no text covers another.
 
-use crate::report::format::{escape, grouped, so_many};
-use crate::report::html::Html;
-use crate::scenario::{Plan, amounts};
+use crate::format::{escape, grouped, so_many};
+use crate::html::Html;
 use petgraph::graph::{NodeIndex, UnGraph};
 use petgraph::visit::{Dfs, EdgeRef};
+use winstorm_scenario::{Plan, amounts};
 
 /// More cards than this, and more entries on one, are left to `winstorm explain`.
 const CARDS_MAX: usize = 60;

@@ -1,9 +1,9 @@
 //! What the names in the folder of blocks say: which seeds are wanted, which runs are done or begun, and so
 //! which block comes next.
 
-use crate::base::hash_bytes;
 use std::fmt;
 use std::ops::RangeInclusive;
+use winstorm_base::hash_bytes;
 
 /// Runs of one combination with seeds that follow each other.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

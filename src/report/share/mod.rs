@@ -16,15 +16,16 @@ use super::folder::{
 };
 use super::output::{OutputDisk, OutputError, RealDisk, failed, remove};
 use super::sweep::{RowWriter, SweepHeader, take_rows};
-use crate::base::hash_bytes;
-use crate::measure::merge::MergeError;
-use crate::measure::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
-use std::fs::{self, File, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
-use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
+use std::{fs, io};
+use winstorm_base::hash_bytes;
+use winstorm_scenario::metrics::Catalogue;
+use winstorm_scenario::metrics::merge::MergeError;
+use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
 
 /// The lock of whoever writes the results.
 const TURN: &str = "merging.lock";
@@ -87,8 +88,8 @@ impl Share {
     ///
     /// # Errors
     /// Its head cannot be read, or is of another version of the program, whose rows may mean something else.
-    pub fn find(dir: &Path) -> Result<Option<Share>, ShareError> {
-        is_shared(dir).then(|| Share::read(dir)).transpose()
+    pub fn find(catalogue: &Catalogue, dir: &Path) -> Result<Option<Share>, ShareError> {
+        is_shared(dir).then(|| Share::read(catalogue, dir)).transpose()
     }
 
     /// Joins the sweep in `dir`, or begins it there; `begun` is the sweep without runs.
@@ -103,7 +104,7 @@ impl Share {
         {
             return Err(error.into());
         }
-        let share = Share::read(dir)?;
+        let share = Share::read(&begun.catalogue, dir)?;
         let mut mine = begun.clone();
         mine.seeds = share.begun.seeds.clone();
         if Sweep::merge(vec![share.begun.clone(), mine]) == Err(MergeError::Plans) {
@@ -218,15 +219,18 @@ impl Share {
         Ok((sweep, damaged))
     }
 
-    fn read(dir: &Path) -> Result<Share, ShareError> {
+    fn read(catalogue: &Catalogue, dir: &Path) -> Result<Share, ShareError> {
         let blocks = dir.join(BLOCKS);
         let path = blocks.join(BLOCKS_HEAD);
         let head = fs::read(&path).map_err(failed("read", &path))?;
-        let begun = serde_json::from_slice(&head).map(SweepHeader::sweep).ok().filter(|sweep| {
-            let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
-            let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
-            fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
-        });
+        let begun = serde_json::from_slice::<SweepHeader>(&head)
+            .ok()
+            .map(|header| header.sweep(catalogue.clone()))
+            .filter(|sweep| {
+                let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
+                let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
+                fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
+            });
         let Some(begun) = begun else {
             let why = "is damaged, or of another version of winstorm; name another folder";
             return Err(ShareError::Other { path, why: why.to_string() });

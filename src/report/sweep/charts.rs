@@ -4,14 +4,14 @@
 use super::contrasts::difference_charts;
 use super::losses;
 use super::stats::{Subject, is_detail, subjects};
-use crate::measure::definition::{Better, slug};
-use crate::measure::sampled::{CELLS, Sampled, close_up};
-use crate::measure::sweep::{Faults, Sweep};
-use crate::measure::{FaultSpan, catalogue};
-use crate::report::Chart;
-use crate::report::chart::{ChartLine, finish, told_apart};
-use crate::report::format::{called, capital, duration, in_order_once, quantile, so_many, value};
+use crate::Chart;
+use crate::chart::{ChartLine, finish, told_apart};
+use crate::format::{called, capital, duration, in_order_once, quantile, so_many, value};
 use std::collections::BTreeMap;
+use winstorm_scenario::metrics::definition::{Better, slug};
+use winstorm_scenario::metrics::sampled::{CELLS, Sampled, close_up};
+use winstorm_scenario::metrics::sweep::{Faults, Sweep};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue};
 
 /// No more charts of measures than this, unless they were asked for.
 const MEASURES_MAX: usize = 10;
@@ -46,7 +46,7 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
         if chosen.is_empty() {
             // Losses have a chart of their own.
             let beside = sweep.combinations.len() > 1 && losses::is_loss(&s.key);
-            return !is_detail(&s.key) && !s.is_constant(sweep) && !beside;
+            return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant(sweep) && !beside;
         }
         chosen.iter().any(|wanted| is_meant(sweep, s, wanted))
     };
@@ -62,16 +62,16 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
 
 fn is_meant(sweep: &Sweep, subject: &Subject, wanted: &str) -> bool {
     let names = subject.measures.iter().map(|&id| &sweep.measures[id as usize].0);
-    names.chain([&subject.key]).any(|name| is_wanted(name, wanted))
+    names.chain([&subject.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 
 /// Whether a measure is meant: by its name, by a beginning of it that ends in `*`, or as it is printed.
-fn is_wanted(name: &str, wanted: &str) -> bool {
+fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
     match wanted.strip_suffix('*') {
         Some(start) => name.starts_with(start) || slug(name).starts_with(&slug(start)),
         None => {
             let printed = slug(printed_name(wanted));
-            printed == slug(name) || printed == slug(&called(name))
+            printed == slug(name) || printed == slug(&called(catalogue, name))
         }
     }
 }
@@ -128,7 +128,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             match all.iter().position(|(c, made)| !compared && *c == chart && made.unit == unit) {
                 Some(i) => i,
                 None => {
-                    let mut made = Chart::over_time(chart, named, unit, until);
+                    let mut made = Chart::over_time(&sweep.catalogue, chart, named, unit, until);
                     made.title.push_str(", median of the runs");
                     made.subtitle = subtitle(sweep);
                     made.faults = faults.clone();
@@ -256,10 +256,10 @@ pub fn run_length(sweep: &Sweep) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::SimDuration;
-    use crate::measure::sampled::sample;
-    use crate::measure::sweep::{Combination, Finished};
-    use crate::measure::{PacketsHit, RunResult, Series};
+    use winstorm_base::SimDuration;
+    use winstorm_scenario::metrics::sampled::sample;
+    use winstorm_scenario::metrics::sweep::{Combination, Finished};
+    use winstorm_scenario::metrics::{PacketsHit, RunResult, Series};
 
     /// Two runs with the lines of one.
     fn swept(series: &[Series]) -> Sweep {
@@ -279,7 +279,14 @@ mod tests {
             duration,
             faults: Faults::Unknown,
         };
-        let mut sweep = Sweep::new(String::new(), 1..=2, Vec::new(), vec![combination], Vec::new());
+        let mut sweep = Sweep::new(
+            Default::default(),
+            String::new(),
+            1..=2,
+            Vec::new(),
+            vec![combination],
+            Vec::new(),
+        );
         for (seed, faults) in (1..).zip(runs) {
             let run = RunResult { faults: faults.clone(), ..RunResult::default() };
             let lines = sample(series, faults, duration);
@@ -332,7 +339,7 @@ mod tests {
             charts.iter().map(|c| c.lines.iter().map(|l| l.name.clone()).collect()).collect()
         };
         let run = RunResult { series: series.clone(), ..RunResult::default() };
-        let of_run = crate::report::charts(&run);
+        let of_run = crate::charts(&run);
         let of_sweep = over_time(&swept(&series));
         assert_eq!(names(&of_run), [vec!["wins-b", "wins-a"], vec!["billing"]]);
         assert_eq!(names(&of_sweep), [["wins-b", "wins-a"]]);

@@ -1,8 +1,8 @@
 //! Several sweeps or runs in one comparison.
 
-use crate::measure::merge::MergeError;
-use crate::measure::sweep::{Combination, Sweep, distinct};
-use crate::report::format::in_order_once;
+use crate::format::in_order_once;
+use winstorm_scenario::metrics::merge::MergeError;
+use winstorm_scenario::metrics::sweep::{Combination, Sweep, distinct};
 
 /// What the first axis of a comparison is called, if nothing that varies is: each sweep has the name of its
 /// folder there.
@@ -37,7 +37,8 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
         ..=sweeps.iter().map(|(_, s)| *s.seeds.end()).max().unwrap_or(0);
     let mut title = in_order_once(sweeps.iter().map(|(_, s)| s.title.clone()));
     title.truncate(3);
-    let mut whole = Sweep::new(title.join(" / "), seeds, axes, Vec::new(), expectations);
+    let catalogue = sweeps[0].1.catalogue.clone();
+    let mut whole = Sweep::new(catalogue, title.join(" / "), seeds, axes, Vec::new(), expectations);
     let mut runs = 0u64;
     for (name, (_, mut sweep)) in names.into_iter().zip(sweeps) {
         sweep.shard = None;
@@ -85,10 +86,10 @@ mod tests {
     use super::super::page::facts;
     use super::super::{read_sweep, sweep_files};
     use super::*;
-    use crate::base::SimDuration;
-    use crate::measure::Verdict;
-    use crate::measure::sweep::{Faults, Finished};
     use std::ops::RangeInclusive;
+    use winstorm_base::SimDuration;
+    use winstorm_scenario::metrics::Verdict;
+    use winstorm_scenario::metrics::sweep::{Faults, Finished};
 
     /// A sweep over an axis that is called `folder`, with runs of these seeds.
     fn swept(seeds: RangeInclusive<u64>, run: &[u64]) -> Sweep {
@@ -103,8 +104,14 @@ mod tests {
             faults: Faults::Unknown,
         };
         let combinations = ["one", "two"].map(combination).to_vec();
-        let mut sweep =
-            Sweep::new("t".into(), seeds, vec!["folder".into()], combinations, Vec::new());
+        let mut sweep = Sweep::new(
+            Default::default(),
+            "t".into(),
+            seeds,
+            vec!["folder".into()],
+            combinations,
+            Vec::new(),
+        );
         for (combination, &seed) in (0..2).flat_map(|c| run.iter().map(move |seed| (c, seed))) {
             sweep.add(combination, seed, Finished::Result(Box::default(), Vec::new()));
         }
@@ -129,7 +136,7 @@ mod tests {
             let (_, bytes) = files.iter().find(|(own, _)| own == name).ok_or("no such file")?;
             String::from_utf8(bytes.clone()).map_err(|e| e.to_string())
         };
-        let back = read_sweep(&|name| read(name)).expect("its own files");
+        let back = read_sweep(&Default::default(), &|name| read(name)).expect("its own files");
         assert_eq!(back, first);
         assert_eq!(compared(&[("again", &back)]), first);
         let more = compared(&[("cmp", &back), ("b", &whole)]);

@@ -3,12 +3,12 @@
 
 use super::json::tally;
 use super::stats::{Subject, telling};
-use crate::measure::definition::Better;
-use crate::measure::sweep::Sweep;
-use crate::report::Chart;
-use crate::report::chart::ChartLine;
-use crate::report::format::{capital, escape, in_order_once, quantile, value};
-use crate::report::html::{Html, td};
+use crate::Chart;
+use crate::chart::ChartLine;
+use crate::format::{capital, escape, in_order_once, quantile, value};
+use crate::html::{Html, td};
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::sweep::Sweep;
 
 /// Measures that get a chart of differences, and a heat map.
 const MEASURES_MAX: usize = 4;

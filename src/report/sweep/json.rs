@@ -4,13 +4,14 @@
 use super::again;
 use super::reach::{Reached, reached};
 use super::stats::{Spread, Statistic, Subject, subjects};
-use crate::base::{SimDuration, SimTime};
-use crate::measure::definition::Better;
-use crate::measure::sweep::{Combination, Faults, Sweep};
-use crate::measure::{FaultSpan, Verdict};
-use crate::report::impact::{self, ImpactLine};
-use crate::report::json::{InOrder, compact, indented};
+use crate::impact;
+use crate::impact::ImpactLine;
+use crate::json::{InOrder, compact, indented};
 use serde::{Deserialize, Serialize};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::sweep::{Combination, Faults, Sweep};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, Verdict};
 
 #[derive(Serialize)]
 struct SweepSummary<'a> {
@@ -202,10 +203,11 @@ impl SweepHeader {
     }
 
     /// A sweep of this kind without runs.
-    pub fn sweep(self) -> Sweep {
+    pub fn sweep(self, catalogue: Catalogue) -> Sweep {
         let combinations = self.combinations.into_iter().map(Tried::combination).collect();
         let seeds = self.seeds.0..=self.seeds.1;
-        let mut sweep = Sweep::new(self.title, seeds, self.vary, combinations, self.expectations);
+        let mut sweep =
+            Sweep::new(catalogue, self.title, seeds, self.vary, combinations, self.expectations);
         (sweep.shard, sweep.options, sweep.compared) = (self.shard, self.options, self.compared);
         sweep
     }

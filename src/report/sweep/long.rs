@@ -5,13 +5,13 @@
 //! are signed, since people subtract them; only a seed needs all 64 bits.
 
 use super::tables::{failed_in, verdict_of};
-use crate::measure::Verdict;
-use crate::measure::distribution::edges;
-use crate::measure::sweep::{Row, Sweep};
-use crate::report::parquet::ParquetCell::{self, Bins, Double, Float, Integer, Null, Text};
-use crate::report::parquet::ParquetTable;
-use crate::report::summary::verdict_key;
-use crate::scenario::values::quantity;
+use crate::parquet::ParquetCell::{Bins, Double, Float, Integer, Null, Text};
+use crate::parquet::{ParquetCell, ParquetTable};
+use crate::summary::verdict_key;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::distribution::edges;
+use winstorm_scenario::metrics::sweep::{Row, Sweep};
+use winstorm_scenario::values::quantity;
 
 /// The columns that every table begins with.
 const RUN: &str = "

@@ -1,13 +1,13 @@
 //! What settings cost those who look names up, side by side: one table and one chart of the three losses
-//! (see [`crate::measure::losses`]), drawn for every sweep that compares settings and measured them.
+//! (see [`winstorm_scenario::metrics::losses`]), drawn for every sweep that compares settings and measured them.
 
 use super::stats::{Statistic, Subject};
-use crate::measure::definition::Better;
-use crate::measure::sweep::Sweep;
-use crate::report::Chart;
-use crate::report::chart::{ChartLine, Panel};
-use crate::report::format::{capital, value};
-use crate::report::panels::BARS_MAX;
+use crate::Chart;
+use crate::chart::{ChartLine, Panel};
+use crate::format::{capital, value};
+use crate::panels::BARS_MAX;
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::sweep::Sweep;
 
 /// The measures: name, what it is called, and what stands under that in the chart.
 const LOSSES: [(&str, &str, &str); 3] = [

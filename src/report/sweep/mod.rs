@@ -1,12 +1,11 @@
 //! What people read of a sweep: tables, one page, charts, and the text on the terminal.
 //!
-//! Everything is a function of [`crate::measure::sweep::Sweep`] alone, and `rows.jsonl` holds all of it: what
+//! Everything is a function of [`winstorm_scenario::metrics::sweep::Sweep`] alone, and `rows.jsonl` holds all of it: what
 //! is read back from there gives the same files again, byte for byte.
 
 mod charts;
 mod compare;
 mod contrasts;
-mod csv;
 mod json;
 mod long;
 mod losses;
@@ -19,7 +18,6 @@ mod text;
 
 pub use charts::{is_measured, printed_name};
 pub use compare::compare_sweeps;
-pub use csv::row as csv_row;
 pub(super) use json::SweepHeader;
 pub use json::sweep_json;
 pub(super) use rows::unfinished;
@@ -29,10 +27,10 @@ pub use text::sweep_text;
 use super::Chart;
 use super::command::{command, failure_option, run_command};
 use super::format::{grouped, so_many};
-use crate::measure::failures::FailureGroup;
-use crate::measure::sampled::sample;
-use crate::measure::sweep::{Combination, Faults, Finished, Sweep, VERSION, distinct};
-use crate::measure::{ExpectationResult, RunResult};
+use winstorm_scenario::metrics::failures::FailureGroup;
+use winstorm_scenario::metrics::sampled::sample;
+use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished, Sweep, VERSION, distinct};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The files of a sweep as names relative to its folder, and their bytes. `chosen` are the measures that
 /// get a chart: names, or beginnings of names that end in `*`; those that matter most if there are none.
@@ -83,7 +81,14 @@ fn whole_run(result: &RunResult) -> Sweep {
     let expectations = distinct(titles.iter().map(String::as_str));
     let seeds = result.seed..=result.seed;
     let title = result.title.clone();
-    let mut sweep = Sweep::new(title, seeds, Vec::new(), vec![combination], expectations);
+    let mut sweep = Sweep::new(
+        result.catalogue.clone(),
+        title,
+        seeds,
+        Vec::new(),
+        vec![combination],
+        expectations,
+    );
     let lines = sample(&result.series, &result.faults, result.sim_time);
     sweep.add(0, result.seed, Finished::Result(Box::new(result.clone()), lines));
     sweep.finish();

@@ -8,12 +8,12 @@ use super::reach::reached;
 use super::stats::{Subject, subjects};
 use super::tables::failed_in;
 use super::{again, losses, missing, why};
-use crate::measure::Verdict;
-use crate::measure::definition::Better;
-use crate::measure::sweep::{Combination, Sweep};
-use crate::report::Chart;
-use crate::report::format::{escape, grouped, in_order_once, quantile, so_many, value};
-use crate::report::html::{Html, td};
+use crate::Chart;
+use crate::format::{escape, grouped, in_order_once, quantile, so_many, value};
+use crate::html::{Html, td};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
 /// More failed runs than this are in `failures.csv`.
 const FAILED_MAX: usize = 200;
@@ -29,7 +29,7 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     if sweep.missing() > 0 && !completing.is_empty() {
         page.lines(&completing.join("\n"));
     }
-    crate::report::impact::section(&mut page, &sweep.impacts());
+    crate::impact::section(&mut page, &sweep.impacts());
     settings(&mut page, sweep);
     if !sweep.only_asks() {
         failures(&mut page, sweep);

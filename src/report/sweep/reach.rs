@@ -1,10 +1,10 @@
 //! What the runs of a sweep have come to at all, and what none of them has: a sweep that passes says little
 //! of what it never tried.
 
-use crate::measure::Verdict;
-use crate::measure::sweep::Sweep;
-use crate::report::format::{called, grouped};
+use crate::format::{called, grouped};
 use serde::Serialize;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::sweep::Sweep;
 
 /// Something that runs count or expect.
 #[derive(Serialize)]
@@ -21,7 +21,7 @@ pub struct Reached {
 pub fn reached(sweep: &Sweep) -> Vec<Reached> {
     let new = |what| Reached { what, runs: 0, first: None };
     let mut counted: Vec<Reached> =
-        sweep.measures.iter().map(|(name, _)| new(called(name))).collect();
+        sweep.measures.iter().map(|(name, _)| new(called(&sweep.catalogue, name))).collect();
     let mut held: Vec<Reached> =
         sweep.expectations.iter().map(|name| new(format!("\"{name}\""))).collect();
     for row in &sweep.rows {

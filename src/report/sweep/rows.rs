@@ -5,16 +5,16 @@
 //! numbered in the order in which the lines first name them.
 
 use super::json::{KeptFault, SweepHeader};
-use crate::measure::distribution::BIN_MAX;
-use crate::measure::impact::Impact;
-use crate::measure::sampled::{CELLS, Sampled};
-use crate::measure::sweep::{Figures, Row, Sweep};
-use crate::measure::{Dispersion, FaultSpan, Verdict};
-use crate::report::command::sweep_command;
-use crate::report::json::compact;
+use crate::command::sweep_command;
+use crate::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;
 use std::path::Path;
+use winstorm_scenario::metrics::distribution::BIN_MAX;
+use winstorm_scenario::metrics::impact::Impact;
+use winstorm_scenario::metrics::sampled::{CELLS, Sampled};
+use winstorm_scenario::metrics::sweep::{Figures, Row, Sweep};
+use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
 
 /// The file that holds all of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
@@ -84,13 +84,14 @@ pub(super) fn all_rows(sweep: &Sweep) -> String {
 /// # Errors
 /// Its rows are missing, or are not what they should be.
 pub fn read_sweep(
+    catalogue: &Catalogue,
     read: &dyn Fn(&'static str) -> Result<String, String>,
 ) -> Result<Sweep, ReadError> {
     let text = read(ROWS).map_err(ReadError)?;
     let mut lines = text.lines();
     let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
         .map_err(|e| ReadError(format!("it does not say what was run: {e}")))?;
-    let (measures, mut sweep) = (header.units.clone(), header.sweep());
+    let (measures, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
     if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
         return Err(ReadError("not one value an axis".to_string()));
     }
@@ -133,7 +134,7 @@ pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Re
 pub fn unfinished(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) => {
-            let (shard, sweep) = (header.shard, header.sweep());
+            let (shard, sweep) = (header.shard, header.sweep(Catalogue::default()));
             format!("finish it with `{}`", sweep_command(&sweep, shard, &[], folder))
         }
         Err(_) => "another version of winstorm began it".to_string(),

@@ -1,13 +1,11 @@
 //! Figures over the seeds of a combination.
 
-use crate::measure::Rank;
-use crate::measure::catalogue;
-use crate::measure::catalogue::rank;
-use crate::measure::definition::Better;
-use crate::measure::sweep::{Figures, Sweep};
-use crate::report::format::{called, grouped, quantile, so_many};
+use crate::format::{called, grouped, quantile, so_many};
 use serde::Serialize;
 use std::collections::BTreeMap;
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::sweep::{Figures, Sweep};
+use winstorm_scenario::metrics::{Catalogue, Rank};
 
 /// A figure of every run that settings are compared by.
 #[derive(Clone, Debug)]
@@ -51,7 +49,8 @@ pub struct Spread {
 
 /// Everything that can be compared, what matters most first.
 pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
-    let better: Vec<Better> = sweep.measures.iter().map(|(name, _)| better(name)).collect();
+    let better: Vec<Better> =
+        sweep.measures.iter().map(|(name, _)| better(&sweep.catalogue, name)).collect();
     // Where the median is the worst in every run, one of them says it all.
     let mut single = vec![true; sweep.measures.len()];
     for (id, f) in sweep.rows.iter().flat_map(|row| &row.figures) {
@@ -65,12 +64,16 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     // What has a good direction says more than what has none.
     let mut order: Vec<(String, Vec<u32>)> = groups.into_iter().collect();
     order.sort_by_key(|(key, ids)| {
-        (is_detail(key), better[ids[0] as usize] == Better::Neither, rank(key))
+        (
+            is_detail(&sweep.catalogue, key),
+            better[ids[0] as usize] == Better::Neither,
+            sweep.catalogue.rank(key),
+        )
     });
     let mut all = Vec::new();
     for (key, measures) in order {
         let i = measures[0] as usize;
-        let (unit, name) = (&sweep.measures[i].1, called(&key));
+        let (unit, name) = (&sweep.measures[i].1, called(&sweep.catalogue, &key));
         let mut add = |of, name: String| {
             let (measures, key, unit) = (measures.clone(), key.clone(), unit.clone());
             all.push(Subject { measures, key, of, name, unit, better: better[i] });
@@ -88,7 +91,10 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
 
 /// Those that are no details, and not the same in all runs.
 pub fn telling(sweep: &Sweep) -> Vec<Subject> {
-    subjects(sweep).into_iter().filter(|it| !is_detail(&it.key) && !it.is_constant(sweep)).collect()
+    subjects(sweep)
+        .into_iter()
+        .filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep))
+        .collect()
 }
 
 /// The name that a measure has for all times that its fault was: `fault.outage.2.recover_time` is one of
@@ -106,13 +112,13 @@ fn each_time(name: &str) -> String {
 }
 
 /// Whether a measure is of use to who looks into a machine only.
-pub fn is_detail(name: &str) -> bool {
-    matches!(rank(name), Rank::Detail(_))
+pub fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
+    matches!(catalogue.rank(name), Rank::Detail(_))
 }
 
 /// Which direction of it is good; of what no run of this version records, nobody knows.
-fn better(name: &str) -> Better {
-    catalogue::find(name).map_or(Better::Neither, |definition| definition.better)
+fn better(catalogue: &Catalogue, name: &str) -> Better {
+    catalogue.find(name).map_or(Better::Neither, |definition| definition.better)
 }
 
 impl Subject {
@@ -204,9 +210,9 @@ impl Subject {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::SimDuration;
-    use crate::measure::sweep::{Combination, Faults, Finished};
-    use crate::measure::{RunResult, faults};
+    use winstorm_base::SimDuration;
+    use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished};
+    use winstorm_scenario::metrics::{RunResult, faults};
 
     #[test]
     fn quantiles_are_values_that_occurred() {
@@ -234,7 +240,14 @@ mod tests {
             duration: SimDuration::ZERO,
             faults: Faults::Unknown,
         };
-        let mut sweep = Sweep::new(String::new(), 1..=2, Vec::new(), vec![combination], Vec::new());
+        let mut sweep = Sweep::new(
+            Default::default(),
+            String::new(),
+            1..=2,
+            Vec::new(),
+            vec![combination],
+            Vec::new(),
+        );
         let of =
             |time: &str, value| faults::RECOVER_TIME.count(&[&format!("outage.{time}")], value);
         let measures = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
@@ -258,11 +271,13 @@ mod tests {
 
     #[test]
     fn faults_and_look_ups_come_before_a_server_s_counters() {
+        let catalogue = Catalogue::default();
+        let rank = |name| catalogue.rank(name);
         assert!(rank("fault.outage.recover_time") < rank("lookup.time"));
         assert!(rank("something.new") < rank("net.packets"));
         let words = ["lookup.success", "lookup.failed", "wins.answered_yes", "something.new"];
         assert_eq!(
-            words.map(better),
+            words.map(|name| better(&catalogue, name)),
             [Better::More, Better::Less, Better::Neither, Better::Neither]
         );
     }

@@ -5,11 +5,11 @@
 //! and six for a distribution. Numbers are written so that they are read as the same number. `failures.csv`
 //! has a row for each expectation that failed in a run.
 
-use super::csv;
-use crate::measure::Verdict;
-use crate::measure::failures::what_failed;
-use crate::measure::sweep::{Row, Sweep};
-use crate::report::summary::verdict_key;
+use crate::summary::verdict_key;
+use winstorm_base::csv_row;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::failures::what_failed;
+use winstorm_scenario::metrics::sweep::{Row, Sweep};
 
 /// The six figures of a distribution, as columns are called.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
@@ -70,7 +70,7 @@ pub fn runs_csv(sweep: &Sweep) -> String {
     let axes = sweep.axes.iter().map(|axis| format!("vary.{axis}"));
     let run = ["seed", "verdict", "digest", "events", "failed"].map(String::from);
     let expectations = sweep.expectations.iter().map(|name| format!("expect.{name}"));
-    csv::row(
+    csv_row(
         &mut out,
         fixed.chain(axes).chain(run).chain(expectations).chain(measure_columns(sweep)),
     );
@@ -93,7 +93,7 @@ pub fn runs_csv(sweep: &Sweep) -> String {
         cells.extend(judged);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
         cells.extend(measure_cells(row, &singles).into_iter().map(figure));
-        csv::row(&mut out, cells);
+        csv_row(&mut out, cells);
     }
     out
 }
@@ -102,12 +102,12 @@ pub fn runs_csv(sweep: &Sweep) -> String {
 pub fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let head = ["combination", "seed", "expectation", "what", "detail", "again", "verdict"];
-    csv::row(&mut out, head);
+    csv_row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
         let open = row.open.iter().map(|(id, why)| (Some(*id), why, Verdict::NotJudged));
         for (expectation, detail, verdict) in failed.chain(open) {
-            csv::row(
+            csv_row(
                 &mut out,
                 [
                     (row.combination + 1).to_string(),
@@ -128,6 +128,6 @@ pub fn failures_csv(sweep: &Sweep) -> String {
 pub fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
     let mut out = String::new();
-    crate::report::impact::cells(&all).into_iter().for_each(|cells| csv::row(&mut out, cells));
+    crate::impact::cells(&all).into_iter().for_each(|cells| csv_row(&mut out, cells));
     Some(out)
 }

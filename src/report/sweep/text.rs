@@ -5,12 +5,12 @@ use super::json::tally;
 use super::page::facts;
 use super::stats::{Subject, is_detail, subjects};
 use super::{again, losses, missing, reach, why};
-use crate::measure::sweep::{PROGRAM, Sweep};
-use crate::report::format::{duration, grouped, seconds_per, so_many, value};
-use crate::report::summary::{
-    DONE, Extras, Paint, Style, WIDTH_MIN, columns, files, hanging, heading, more, one_line,
-    verdict_paint, verdict_word, wrap,
+use crate::format::{duration, grouped, seconds_per, so_many, value};
+use crate::summary::{
+    DONE, Extras, Paint, Style, WIDTH_MIN, files, heading, more, verdict_paint, verdict_word,
 };
+use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_scenario::metrics::sweep::{PROGRAM, Sweep};
 
 /// More kinds of failures than this are in the files.
 const FAILURES_MAX: usize = 12;
@@ -59,7 +59,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
         measures(&mut out, sweep, style);
         reached(&mut out, sweep, style);
     }
-    crate::report::impact::text(&mut out, &impacts, style);
+    crate::impact::text(&mut out, &impacts, style);
     if !extras.files.is_empty() {
         out.push('\n');
     }
@@ -221,7 +221,7 @@ fn compared(out: &mut String, sweep: &Sweep, style: Style) {
 fn measures(out: &mut String, sweep: &Sweep, style: Style) {
     let compared = sweep.combinations.len() > 1;
     let shown_above = |s: &Subject| compared && losses::is_loss(&s.key);
-    let matters = |s: &Subject| !is_detail(&s.key) && !shown_above(s);
+    let matters = |s: &Subject| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
     let (constant, differing): (Vec<Subject>, Vec<Subject>) =
         subjects(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
     // Where all runs came out alike, that is the news.

@@ -1,17 +1,17 @@
 //! Times, odds, sizes and numbers as an explained plan says them.
 
-use crate::base::{Odds, SimDuration, SimTime};
-use crate::measure::figures::so_many;
-use crate::scenario::limits::{Amount, CountRange, Figure, Limit, LimitValue};
-use crate::scenario::types::DurationRange;
-use crate::scenario::values::SIZES;
+use crate::limits::{Amount, CountRange, Figure, Limit, LimitValue};
+use crate::types::DurationRange;
+use crate::values::SIZES;
+use winstorm_base::figures::so_many;
+use winstorm_base::{Odds, SimDuration, SimTime};
 
-pub(crate) fn span(from: SimTime, until: SimTime) -> String {
+pub fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
 }
 
 /// A moment, without seconds and parts of seconds that are none.
-pub(crate) fn clock(at: SimTime) -> String {
+pub fn clock(at: SimTime) -> String {
     let text = at.to_string();
     let text = text.strip_suffix(".000").unwrap_or(&text);
     // `09:00:00` has two colons; only then is the last field that of seconds.
@@ -19,22 +19,22 @@ pub(crate) fn clock(at: SimTime) -> String {
 }
 
 /// A length of time, all of it: `1h 5min 30s`.
-pub(crate) fn time(d: SimDuration) -> String {
+pub fn time(d: SimDuration) -> String {
     d.exactly()
 }
 
 /// A fixed or drawn length of time.
-pub(crate) fn drawn(range: DurationRange) -> String {
+pub fn drawn(range: DurationRange) -> String {
     between(range.ends())
 }
 
 /// The same by its ends.
-pub(crate) fn between((low, high): (SimDuration, SimDuration)) -> String {
+pub fn between((low, high): (SimDuration, SimDuration)) -> String {
     if low == high { time(low) } else { format!("{}..{}", time(low), time(high)) }
 }
 
 /// Odds, as a percentage where that is exact to two places.
-pub(crate) fn odds(odds: Odds) -> String {
+pub fn odds(odds: Odds) -> String {
     let (up, down) = (u64::from(odds.numerator), u64::from(odds.denominator).max(1));
     if up * 10_000 % down != 0 {
         return format!("{up}/{down}");
@@ -46,7 +46,7 @@ pub(crate) fn odds(odds: Odds) -> String {
     }
 }
 
-pub(crate) fn amount(amount: Amount) -> String {
+pub fn amount(amount: Amount) -> String {
     match amount {
         Amount::Count(0) => "no".to_string(),
         Amount::Count(n) => format!("at most {n}"),
@@ -55,31 +55,31 @@ pub(crate) fn amount(amount: Amount) -> String {
 }
 
 /// Bytes, in the largest unit that divides them.
-pub(crate) fn size(bytes: u64) -> String {
+pub fn size(bytes: u64) -> String {
     let unit = SIZES.into_iter().find(|(_, size)| bytes > 0 && bytes.is_multiple_of(*size));
     unit.map_or("0B".to_string(), |(unit, size)| format!("{}{unit}", bytes / size))
 }
 
 /// Nanoseconds with their sign.
-pub(crate) fn signed(ns: i64) -> String {
+pub fn signed(ns: i64) -> String {
     let sign = if ns < 0 { '-' } else { '+' };
     format!("{sign}{}", time(SimDuration(ns.unsigned_abs())))
 }
 
 /// Parts per billion, as ppm.
-pub(crate) fn ppm(ppb: i64) -> String {
+pub fn ppm(ppb: i64) -> String {
     let (sign, parts) = (if ppb < 0 { '-' } else { '+' }, ppb.unsigned_abs());
     let text = format!("{}.{:03}", parts / 1000, parts % 1000);
     format!("{sign}{}ppm", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
 /// `1 host`, `2 hosts`, `2 addresses`.
-pub(crate) fn plural(count: usize, word: &str) -> String {
+pub fn plural(count: usize, word: &str) -> String {
     so_many(count as u64, word)
 }
 
 /// `at least 2`.
-pub(crate) fn count_range(within: &CountRange) -> String {
+pub fn count_range(within: &CountRange) -> String {
     match (within.at_least, within.at_most) {
         (Some(low), Some(high)) if low == high => format!("exactly {low}"),
         (Some(low), Some(high)) => format!("{low} to {high}"),
@@ -90,7 +90,7 @@ pub(crate) fn count_range(within: &CountRange) -> String {
 }
 
 /// What is wanted of a measure.
-pub(crate) fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
+pub fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
     let value = |v: LimitValue| match v {
         LimitValue::Duration(d) => time(d),
         LimitValue::Count(n) => n.to_string(),
@@ -101,7 +101,7 @@ pub(crate) fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
 }
 
 /// `at least 2 nodes`.
-pub(crate) fn limits(within: CountRange, what: &str) -> String {
+pub fn limits(within: CountRange, what: &str) -> String {
     match (within.at_least, within.at_most) {
         (None, Some(0)) => format!("no {what}"),
         (_, Some(1)) | (Some(1), None) => format!("{} {what}", count_range(&within)),

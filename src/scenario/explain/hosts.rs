@@ -1,17 +1,17 @@
 //! Hosts in words, by entry of the file.
 
 use super::amounts::{clock, drawn, signed, size, time};
-use crate::scenario::plan::Plan;
-use crate::scenario::registry_file::RegistryFile;
-use crate::scenario::setup::Cells;
-use crate::scenario::types::{Changed, GroupRef, HostRef};
-use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan};
-use crate::sim::AdapterSpec;
-use crate::sim::disk::DiskParams;
+use crate::plan::Plan;
+use crate::registry_file::RegistryFile;
+use crate::setup::Cells;
+use crate::types::{Changed, GroupRef, HostRef};
+use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use std::collections::BTreeMap;
+use winstorm_sim::AdapterSpec;
+use winstorm_sim::disk::DiskParams;
 
 /// The row of one host, with what protocols have `said` of it.
-pub(crate) fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
+pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
     lines.extend(said.into_iter().chain(adapters(plan, own)).chain(registry(group)));
@@ -48,7 +48,7 @@ fn address(host: &HostPlan) -> String {
     }
 }
 
-pub(crate) fn changes(whose: &str, changed: &[Changed]) -> Option<String> {
+pub fn changes(whose: &str, changed: &[Changed]) -> Option<String> {
     let list: Vec<String> = changed.iter().map(|c| format!("{} = {}", c.key, c.value)).collect();
     (!list.is_empty()).then(|| format!("{whose} {}", list.join(", ")).trim().to_string())
 }

@@ -4,7 +4,7 @@
 //! must hold. Columns are aligned within a section and lines end by column [`WIDTH`], where words allow.
 //! The text depends on the plan alone.
 
-pub(crate) mod amounts;
+pub mod amounts;
 mod hosts;
 mod programs;
 mod words;
@@ -15,19 +15,18 @@ use super::plan::Plan;
 use super::setup::{Cells, Explained};
 use super::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use super::world_plan::LinkPlan;
-use crate::base::SimTime;
-use crate::net::{MediumConfig, SubnetId};
-use crate::protocols::setups;
-use crate::scenario::expectation::ExpectPlan;
-use crate::scenario::fault::FaultPlan;
-use crate::scenario::values::BANDWIDTHS;
-use crate::scenario::workload::ProbePlan;
-use crate::scenario::world_plan::{RouterPlan, SubnetPlan};
-use crate::wire::CodePage;
+use crate::expectation::ExpectPlan;
+use crate::fault::FaultPlan;
+use crate::values::BANDWIDTHS;
+use crate::workload::ProbePlan;
+use crate::world_plan::{RouterPlan, SubnetPlan};
 use amounts::{clock, drawn, odds, plural, size, time};
-pub(crate) use hosts::{changes, host_row};
-pub(crate) use programs::{data_of, value_name};
+pub use hosts::{changes, host_row};
+pub use programs::{data_of, value_name};
 use std::fmt::Write;
+use winstorm_base::SimTime;
+use winstorm_sim::net::{MediumConfig, SubnetId};
+use winstorm_wire::CodePage;
 pub use words::{Words, hosts_by_name, hosts_in_words};
 
 /// Lines are wrapped to this width.
@@ -43,7 +42,7 @@ pub fn explain(plan: &Plan) -> String {
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
     let mut said = Explained::default();
-    setups().for_each(|setup| setup.explain(plan, &mut said));
+    plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut said));
     if plan.code_page != CodePage::DEFAULT || said.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
     }
@@ -278,52 +277,6 @@ fn moment(plan: &Plan, moment: Moment) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::load_file;
-    use std::path::Path;
-
-    #[test]
-    fn the_smallest_scenario_in_words() {
-        let plan = load_file(Path::new("scenarios/basics/two-hosts.toml"), &[]).unwrap();
-        insta::assert_snapshot!(explain(&plan), @r"
-        two hosts and a WINS server
-        10min of simulated time, 3 hosts, seed 1
-
-        subnets
-          office  10.0.0.0/24  3 hosts  delay 100us
-
-        WINS servers
-          wins  10.0.0.10  office  NT 4.0 SP6, on at 00:00
-                                   has no partners
-                                   H-node, asks wins, workstation
-
-        hosts
-          files      1  10.0.0.11  office  NT 4.0 SP6, on at 00:00
-                                           H-node, asks wins, workstation
-          desk       1  10.0.0.12  office  NT 4.0 SP6, on at 00:00
-                                           H-node, asks wins, workstation
-
-        workloads
-          work  desk look up files, each every 1min on average, 00:02..00:10
-
-        expectations
-          always  the desk finds the file server
-                  at least 100% of look-ups by all clients succeed, and 2 look-ups are made at least
-                  from the start to the end
-        ");
-    }
-
-    #[test]
-    fn every_shipped_scenario_fits_a_hundred_columns() {
-        for file in ["wins/primary-failover", "wins/static-mappings", "basics/roaming"] {
-            let path = format!("scenarios/{file}.toml");
-            let plan = load_file(Path::new(&path), &[]).unwrap();
-            let text = explain(&plan);
-            assert_eq!(text, explain(&plan));
-            for line in text.lines() {
-                assert!(line.chars().count() <= WIDTH, "{path}: {line}");
-            }
-        }
-    }
 
     #[test]
     fn lines_are_broken_at_spaces_only() {

@@ -2,9 +2,9 @@
 
 use super::amounts::{between, odds, time};
 use super::words::Words;
-use crate::registry::Value;
-use crate::scenario::setup::Cells;
-use crate::sim::ProgramSpec;
+use crate::setup::Cells;
+use winstorm_registry::Value;
+use winstorm_sim::ProgramSpec;
 
 /// One row for each invented service.
 pub(super) fn services(words: &Words<'_>) -> Vec<Cells> {
@@ -56,12 +56,12 @@ fn behaviour(program: &ProgramSpec) -> String {
     lines.join("\n")
 }
 
-pub(crate) fn value_name(name: &str) -> &str {
+pub fn value_name(name: &str) -> &str {
     if name.is_empty() { "the default value" } else { name }
 }
 
 /// The data of a value as a scenario writes them.
-pub(crate) fn data_of(data: &Value) -> String {
+pub fn data_of(data: &Value) -> String {
     match data {
         Value::Dword(n) => n.to_string(),
         Value::Sz(text) | Value::ExpandSz(text) => format!("{text:?}"),

@@ -1,23 +1,23 @@
 //! Hosts and places in words.
 
-use crate::net::SubnetId;
-use crate::scenario::target::{Choose, HostTarget};
-use crate::scenario::types::HostRef;
-use crate::scenario::world_plan::WorldPlan;
+use crate::target::{Choose, HostTarget};
+use crate::types::HostRef;
+use crate::world_plan::WorldPlan;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_sim::net::SubnetId;
 
 /// Words about one plan.
 pub struct Words<'a> {
-    pub(crate) plan: &'a WorldPlan,
+    pub plan: &'a WorldPlan,
 }
 
 impl Words<'_> {
     /// Names listed one by one; of more, only as many as these are shown.
-    pub(crate) const LISTED: usize = 6;
+    pub const LISTED: usize = 6;
 
     /// A set of hosts, by entries of the file where whole entries are meant.
-    pub(crate) fn hosts(&self, hosts: &[HostRef]) -> String {
+    pub fn hosts(&self, hosts: &[HostRef]) -> String {
         let plan = self.plan;
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
             return format!("all {} hosts", hosts.len());
@@ -54,11 +54,11 @@ impl Words<'_> {
         format!("{} hosts: {}, ...", hosts.len(), names[..Self::LISTED].join(", "))
     }
 
-    pub(crate) fn host(&self, host: HostRef) -> &str {
+    pub fn host(&self, host: HostRef) -> &str {
         self.plan.name_of(host)
     }
 
-    pub(crate) fn target(&self, target: &HostTarget) -> String {
+    pub fn target(&self, target: &HostTarget) -> String {
         let hosts = self.hosts(&target.hosts);
         match &target.choose {
             Choose::All => hosts,
@@ -69,7 +69,7 @@ impl Words<'_> {
         }
     }
 
-    pub(crate) fn addresses(&self, list: &[Ipv4Addr]) -> String {
+    pub fn addresses(&self, list: &[Ipv4Addr]) -> String {
         let name = |a: &Ipv4Addr| match self.plan.hosts.iter().find(|h| h.address == *a) {
             Some(host) => format!("{a} ({})", host.name),
             None => a.to_string(),
@@ -77,7 +77,7 @@ impl Words<'_> {
         list.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 
-    pub(crate) fn subnet(&self, subnet: SubnetId) -> String {
+    pub fn subnet(&self, subnet: SubnetId) -> String {
         format!("subnet {}", self.plan.subnets[subnet.index()].name)
     }
 }

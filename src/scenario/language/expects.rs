@@ -2,13 +2,13 @@
 
 use super::Kind::*;
 use super::{Choice, Key, Spec, key, spec};
-use crate::protocols::keys;
+use crate::grammar::KeywordKind;
 
 /// An expectation.
 pub static EXPECT: Spec = Spec {
     choices: &[
-        Choice { decides: "when it must hold", keys: || WHEN.iter().collect() },
-        Choice { decides: "what must hold", keys: || keys(|p| p.conditions).collect() },
+        Choice { decides: "when it must hold", keywords: None, fixed: WHEN },
+        Choice::among("what must hold", KeywordKind::Condition),
     ],
     ..spec(
         "an expectation",

@@ -2,11 +2,10 @@
 
 use super::Kind::*;
 use super::{Spec, key, must, spec};
-use crate::protocols::brought;
-use crate::scenario::grammar::data;
-use crate::scenario::parameters::{Parameters, parameters};
-use crate::sim::cpu::CpuConfig;
-use crate::sim::disk::DiskParams;
+use crate::grammar::{KeywordKind, data};
+use crate::parameters::{Parameters, parameters};
+use winstorm_sim::cpu::CpuConfig;
+use winstorm_sim::disk::DiskParams;
 
 /// Versions a host can behave like.
 pub const PROFILES: &[&str] = &[
@@ -80,7 +79,7 @@ pub static HOST: Spec = spec(
         key("disk", Table(&DISK), "Its disk."),
     ],
 )
-.with(|| brought(HOST.what, |p| p.hosts));
+.with_services(KeywordKind::HostService);
 
 /// A service or program that only the scenario knows.
 static PROGRAM: Spec = spec(
@@ -96,8 +95,7 @@ static PROGRAM: Spec = spec(
         key("keeps_open", List(&Text), "Registry keys it has open while it runs."),
         key("leaks_handles", Switch, "Whether they stay open at its stop (Q316772)."),
     ],
-)
-.with(|| brought(PROGRAM.what, |_| &[]));
+);
 
 static NEED: Spec = spec(
     "a needed value",

@@ -15,10 +15,10 @@ pub use super::grammar::{Choice, Key, Kind, Spec};
 pub use expects::EXPECT;
 pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
 pub use story::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
-pub use words::{Lead, add_tables, lead, meanings, tables_of};
+pub use words::{Lead, add_tables, all_tables, lead, meanings, synonyms, tables_of};
 
 use super::grammar::{key, must, spec};
-use crate::protocols::brought;
+use crate::grammar::KeywordKind;
 use Kind::*;
 pub use hosts::HOST;
 use kb::KB;
@@ -55,12 +55,19 @@ pub static SCENARIO: Spec = spec(
             Number(437, 1258),
             "The code page of NetBIOS names: 850 (the default), 437, 852, 866, 1252 and others.",
         ),
-key("swarm", Table(&swarm::SWARM), "Each seed has only some families of the faults; then all heal."),
-        key("impact", Table(&IMPACT), "Runs and sweeps end in a table of who cannot reach what since a change."),
+        key(
+            "swarm",
+            Table(&swarm::SWARM),
+            "Each seed has only some families of the faults; then all heal.",
+        ),
+        key(
+            "impact",
+            Table(&IMPACT),
+            "Runs and sweeps end in a table of who cannot reach what since a change.",
+        ),
         key("kb", Table(&KB), "The documented failure that the scenario reproduces."),
     ],
-)
-.with(|| brought(SCENARIO.what, |_| &[]));
+);
 
 static IMPACT: Spec = spec(
     "an impact",
@@ -114,7 +121,7 @@ pub static ROUTER: Spec = spec(
         key("directed_broadcasts", Switch, "Whether directed broadcasts pass. Default false."),
     ],
 )
-.with(|| brought(ROUTER.what, |p| p.routers));
+.with_services(KeywordKind::RouterService);
 
 static LINK: Spec = Spec {
     more: MEDIUM,

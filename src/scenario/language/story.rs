@@ -3,7 +3,7 @@
 
 use super::Kind::*;
 use super::{Choice, Key, Spec, key, must, spec};
-use crate::protocols::keys;
+use crate::grammar::KeywordKind;
 
 /// Of whatever makes something happen.
 const BACKGROUND: Key = key(
@@ -14,7 +14,7 @@ const BACKGROUND: Key = key(
 
 /// A workload.
 pub static WORKLOAD: Spec = Spec {
-    choices: &[Choice { decides: "what clients do", keys: || keys(|p| p.workloads).collect() }],
+    choices: &[Choice::among("what clients do", KeywordKind::Workload)],
     ..spec("a workload", &[BACKGROUND])
 };
 
@@ -25,8 +25,8 @@ pub const EACH_OF: &str = "each_of";
 pub static FAULT: Spec = Spec {
     more: &[BACKGROUND],
     choices: &[Choice {
-        decides: "what breaks",
-        keys: || keys(|p| p.faults).chain([&SEVERAL_FAULTS]).collect(),
+        fixed: std::slice::from_ref(&SEVERAL_FAULTS),
+        ..Choice::among("what breaks", KeywordKind::Fault)
     }],
     ..spec("a fault", FAULT_KEYS)
 };
@@ -38,7 +38,7 @@ static SEVERAL_FAULTS: Key = key(
 );
 
 static ONE_FAULT: Spec = Spec {
-    choices: &[Choice { decides: "what breaks", keys: || keys(|p| p.faults).collect() }],
+    choices: &[Choice::among("what breaks", KeywordKind::Fault)],
     ..spec("one of several faults", FAULT_KEYS)
 };
 
@@ -55,8 +55,8 @@ const FAULT_KEYS: &[Key] = &[
 /// A step.
 pub static STEP: Spec = Spec {
     choices: &[Choice {
-        decides: "what is done",
-        keys: || keys(|p| p.steps).chain([&SEVERAL_STEPS]).collect(),
+        fixed: std::slice::from_ref(&SEVERAL_STEPS),
+        ..Choice::among("what is done", KeywordKind::Step)
     }],
     ..spec(
         "a step",
@@ -71,7 +71,7 @@ static SEVERAL_STEPS: Key = key(
 );
 
 static ONE_STEP: Spec = Spec {
-    choices: &[Choice { decides: "what is done", keys: || keys(|p| p.steps).collect() }],
+    choices: &[Choice::among("what is done", KeywordKind::Step)],
     ..spec(
         "one of several steps",
         &[key("label", Text, "What `after` calls it."), key("at", Time, "When.")],
@@ -80,7 +80,7 @@ static ONE_STEP: Spec = Spec {
 
 /// A probe.
 pub static PROBE: Spec = Spec {
-    choices: &[Choice { decides: "what is measured", keys: || keys(|p| p.probes).collect() }],
+    choices: &[Choice::among("what is measured", KeywordKind::Probe)],
     ..spec(
         "a probe",
         &[must("name", Text, "The line in the chart."), must("every", Interval, "How often.")],

@@ -2,8 +2,7 @@
 //! docker compose and Vagrant, Windows itself. Whoever writes one is led to the key that means the same.
 
 use super::{Key, Kind, SCENARIO, Spec};
-use crate::protocols::protocols;
-use crate::scenario::grammar::OtherWords;
+use crate::grammar::{OtherWords, Vocabulary};
 
 /// Those of no protocol in particular.
 const OTHER_WORDS: OtherWords = &[
@@ -155,27 +154,28 @@ pub enum Lead {
 }
 
 /// What a word of another tool is here, the likeliest first.
-pub fn meanings(word: &str) -> impl Iterator<Item = &'static str> {
+pub fn meanings(vocabulary: &Vocabulary, word: &str) -> impl Iterator<Item = &'static str> {
     let word = word.trim().to_lowercase().replace([' ', '-'], "_");
-    let all = OTHER_WORDS.iter().chain(protocols().flat_map(|protocol| protocol.other_words));
-    let all = all.filter(move |(words, _)| words.contains(&word.as_str()));
+    let all = synonyms(vocabulary).filter(move |(words, _)| words.contains(&word.as_str()));
     all.flat_map(|(_, keys)| *keys).copied()
 }
 
 /// The key that a word of another tool means at this place.
-pub fn lead(word: &str, spec: &'static Spec) -> Option<Lead> {
-    if let Some(key) = meanings(word).find_map(|key| spec.find(key)) {
+pub fn lead(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<Lead> {
+    if let Some(key) = meanings(vocabulary, word).find_map(|key| spec.find(vocabulary, key)) {
         return Some(Lead::Here(key));
     }
     let inside = |key| {
-        let mut inner =
-            spec.all_keys().flat_map(|outer| tables_of(&outer.kind).map(move |t| (outer, t)));
-        inner.find_map(|(outer, table)| Some(Lead::Inside(outer.name, table.find(key)?)))
+        let mut inner = spec
+            .all_keys(vocabulary)
+            .flat_map(|outer| tables_of(&outer.kind).map(move |t| (outer, t)));
+        inner
+            .find_map(|(outer, table)| Some(Lead::Inside(outer.name, table.find(vocabulary, key)?)))
     };
-    meanings(word).find_map(inside).or_else(|| {
-        let all = all_tables();
-        meanings(word).find_map(|key| {
-            let takes = all.iter().filter(|table| table.find(key).is_some());
+    meanings(vocabulary, word).find_map(inside).or_else(|| {
+        let all = all_tables(vocabulary);
+        meanings(vocabulary, word).find_map(|key| {
+            let takes = all.iter().filter(|table| table.find(vocabulary, key).is_some());
             let names: Vec<&str> = takes.map(|table| table.what).collect();
             (!names.is_empty()).then_some(Lead::Elsewhere(key, names))
         })
@@ -192,118 +192,28 @@ pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
 }
 
 /// Every table of the language once, the scenario first.
-pub fn all_tables() -> Vec<&'static Spec> {
+pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
     let mut all = vec![&SCENARIO];
-    SCENARIO.all_keys().for_each(|key| add_tables(&key.kind, &mut all));
+    SCENARIO.all_keys(vocabulary).for_each(|key| add_tables(vocabulary, &key.kind, &mut all));
     all
 }
 
 /// Adds the tables within a kind, however deep, that are not among `all` yet.
-pub fn add_tables(kind: &Kind, all: &mut Vec<&'static Spec>) {
+pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
     match kind {
         Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {
             all.push(spec);
-            spec.all_keys().for_each(|key| add_tables(&key.kind, all));
+            spec.all_keys(vocabulary).for_each(|key| add_tables(vocabulary, &key.kind, all));
         }
-        Kind::List(item) | Kind::Named(_, item) => add_tables(item, all),
-        Kind::Either(kinds) => kinds.iter().for_each(|kind| add_tables(kind, all)),
+        Kind::List(item) | Kind::Named(_, item) => add_tables(vocabulary, item, all),
+        Kind::Either(kinds) => kinds.iter().for_each(|kind| add_tables(vocabulary, kind, all)),
         _ => {}
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_other_word_leads_to_what_exists() {
-        let all = all_tables();
-        let is_word = |kind: &Kind, word: &str| match kind {
-            Kind::Word(words) => words.contains(&word),
-            _ => false,
-        };
-        for (words, keys) in OTHER_WORDS.iter().chain(protocols().flat_map(|p| p.other_words)) {
-            for key in *keys {
-                let there = all.iter().any(|table| {
-                    let mut keys = table.all_keys();
-                    table.find(key).is_some() || keys.any(|k| is_word(&k.kind, key))
-                });
-                assert!(there, "{words:?} lead to `{key}`, which is nothing");
-            }
-        }
-    }
-
-    #[test]
-    fn a_word_leads_to_a_key_of_the_table_in_which_it_stands() {
-        let all = all_tables();
-        let cases = [
-            ("a subnet", "latency", "delay"),
-            ("a subnet", "cidr", "network"),
-            ("a subnet", "speed", "bandwidth"),
-            ("a subnet", "packet_loss", "loss"),
-            ("a link", "latency", "delay"),
-            ("a link", "bw", "bandwidth"),
-            ("a link", "endpoints", "joins"),
-            ("a router", "subnets", "on"),
-            ("a router", "ip", "addresses"),
-            ("a host", "ip", "address"),
-            ("a host", "subnet", "on"),
-            ("a host", "network", "on"),
-            ("a host", "os", "profile"),
-            ("a host", "Windows", "profile"),
-            ("a host", "version", "profile"),
-            ("a host", "hostname", "computer"),
-            ("a host", "replicas", "count"),
-            ("a host", "primary", "nbt.servers"),
-            ("a host", "wins_server", "nbt.servers"),
-            ("a host", "dns", "nbt.servers"),
-            ("a host", "workgroup", "nbt.domain"),
-            ("a host", "ttl", "wins.renewal_interval"),
-            ("a host", "gateway", "router of a scenario"),
-            ("a host", "latency", "delay of a subnet"),
-            ("a NetBT client", "primary", "servers"),
-            ("a NetBT client", "secondary", "servers"),
-            ("a NetBT client", "timeout", "server_timeout"),
-            ("a NetBT client", "retries", "server_tries"),
-            ("a WINS server", "ttl", "renewal_interval"),
-            ("a WINS server", "peers", "partners"),
-            ("a WINS server", "interval", "pull_interval"),
-            ("a NetBT client", "node", "node_type"),
-            ("a cluster", "members", "nodes"),
-            ("a cluster", "vip", "address"),
-            ("a resource", "requires", "depends_on"),
-            ("a fault", "kill", "crash"),
-            ("a fault", "stop", "until"),
-            ("a fault", "restart", "reboot"),
-            ("a fault", "timeout", "lasts"),
-            ("a fault", "repeat", "every"),
-            ("a fault", "latency", "delay"),
-            ("a fault", "gateway", "router_down"),
-            ("a step", "ping", "lookup"),
-            ("a step", "stop", "shut_down"),
-            ("a step", "start", "at"),
-            ("a step", "restart", "reboot of a fault"),
-            ("a look-up workload", "clients", "hosts"),
-            ("a look-up workload", "interval", "every"),
-            ("a workload", "ping", "lookups"),
-            ("an expectation", "latency", "lookup_time"),
-            ("an expectation", "deadline", "within"),
-            ("an expectation", "timeout", "within"),
-            ("a limit on answers", "max", "at_most"),
-            ("a scenario", "node", "host"),
-            ("a scenario", "gateway", "router"),
-            ("a scenario", "network", "subnet"),
-            ("a scenario", "tests", "expect"),
-        ];
-        for (place, word, wanted) in cases {
-            let spec = all.iter().find(|table| table.what == place).expect(place);
-            let found = match lead(word, spec) {
-                Some(Lead::Here(key)) => key.name.to_string(),
-                Some(Lead::Inside(table, key)) => format!("{table}.{}", key.name),
-                Some(Lead::Elsewhere(key, tables)) => format!("{key} of {}", tables[0]),
-                None => "nothing".to_string(),
-            };
-            assert_eq!(found, wanted, "`{word}` in {place}");
-        }
-    }
+/// Iterates over the words of other tools, each list with the keys that mean the same here.
+pub fn synonyms(
+    vocabulary: &Vocabulary,
+) -> impl Iterator<Item = &'static (&'static [&'static str], &'static [&'static str])> {
+    OTHER_WORDS.iter().chain(vocabulary.synonyms.iter().copied().flatten())
 }

@@ -1,15 +1,16 @@
 //! What is known of a file while it is read, and what every reader asks of that.
 
-use crate::base::{Digest, SimTime};
-use crate::scenario::diagnose::{Mistake, Mistakes};
-use crate::scenario::document::{Entry, Item, Span, Table, Toml};
-use crate::scenario::explain::Words;
-use crate::scenario::plan::Plan;
-use crate::scenario::types::{FaultRef, HostRef, KbPlan, StepRef};
-use crate::scenario::values;
-use crate::scenario::values::is_article;
+use crate::diagnose::{Mistake, Mistakes};
+use crate::document::{Entry, Item, Span, Table, Toml};
+use crate::explain::Words;
+use crate::plan::Plan;
+use crate::plugins::Plugins;
+use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
+use crate::values;
+use crate::values::is_article;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{Digest, SimTime};
 
 /// Reads a file named by a scenario: its bytes, or why not.
 pub type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
@@ -19,20 +20,22 @@ pub type Why = Option<(String, &'static str)>;
 
 /// What is known so far.
 pub struct Build<'a> {
+    /// The plugins whose keys the scenario may use.
+    pub plugins: &'a Plugins,
     pub(super) root: &'a Table,
-    pub(crate) out: &'a mut Mistakes,
+    pub out: &'a mut Mistakes,
     pub(super) files: &'a ReadFile<'a>,
     /// Of the story as it is written, and of all files that are read.
     pub(super) said: Digest,
-    pub(crate) plan: Plan,
+    pub plan: Plan,
     /// Names of subnets, routers, links and hosts, which share one space, and what each is.
-    pub(crate) things: BTreeMap<String, &'static str>,
-    pub(crate) hosts_by_name: BTreeMap<String, HostRef>,
-    pub(crate) hosts_by_computer: BTreeMap<String, HostRef>,
+    pub things: BTreeMap<String, &'static str>,
+    pub hosts_by_name: BTreeMap<String, HostRef>,
+    pub hosts_by_computer: BTreeMap<String, HostRef>,
     /// Who has an address.
     pub(super) addresses: BTreeMap<Ipv4Addr, String>,
     /// Addresses that protocols keep: no host without an address of its own gets one of them.
-    pub(crate) reserved: BTreeSet<Ipv4Addr>,
+    pub reserved: BTreeSet<Ipv4Addr>,
     /// Ranges that servers give out.
     pub(super) given_out: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// From where the search for a free address goes on, by subnet.
@@ -42,7 +45,7 @@ pub struct Build<'a> {
     /// Which host entry of the file each group comes from.
     pub(super) group_entries: Vec<usize>,
     /// While the key of a service is read: the hosts that get it.
-    pub(crate) installing: Vec<HostRef>,
+    pub installing: Vec<HostRef>,
     pub(super) fault_labels: BTreeMap<String, FaultRef>,
     pub(super) step_labels: BTreeMap<String, StepRef>,
     /// Labels of faults and steps by what measures make of them, which knows no case and no punctuation.
@@ -55,7 +58,7 @@ pub struct Build<'a> {
 
 impl<'a> Build<'a> {
     /// Entries of a table of named things at the top of the file.
-    pub(crate) fn named(&self, key: &str) -> &'a [Entry] {
+    pub fn named(&self, key: &str) -> &'a [Entry] {
         &self.root.inner(key).entries
     }
 
@@ -67,12 +70,12 @@ impl<'a> Build<'a> {
         items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
     }
 
-    pub(crate) fn mistake(&mut self, span: Span, message: impl Into<String>) {
+    pub fn mistake(&mut self, span: Span, message: impl Into<String>) {
         self.out.add(Mistake::new(span, message));
     }
 
     /// Reads the file that a value names. `more` goes on after where files are looked for, in a message.
-    pub(crate) fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
+    pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = node.text()?;
         let read = (self.files)(path).map_err(|why| {
             let mistake = Mistake::new(node.span, format!("cannot read `{path}`")).hint(why);
@@ -83,22 +86,22 @@ impl<'a> Build<'a> {
     }
 
     /// Whether there is such a file beside the scenario.
-    pub(crate) fn has_file(&self, path: &str) -> bool {
+    pub fn has_file(&self, path: &str) -> bool {
         (self.files)(path).is_ok()
     }
 
     /// The entry of the file that a host comes from; a router that is a host has none.
-    pub(crate) fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
+    pub fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
         self.named("host").get(self.group_entries[self.plan.hosts[host.index()].group.index()])
     }
 
     /// Where that entry stands.
-    pub(crate) fn span_of(&self, host: HostRef) -> Span {
+    pub fn span_of(&self, host: HostRef) -> Span {
         self.entry_of(host).map_or(Span::default(), |entry| entry.key_span)
     }
 
     /// The first host of each group, and the entry of the file.
-    pub(crate) fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
+    pub fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let entry = |(host, _)| Some((host, self.entry_of(host)?.node.table()?));
         self.plan.by_group().filter_map(entry).collect()
     }
@@ -116,7 +119,7 @@ impl<'a> Build<'a> {
     }
 
     /// What is planned so far, in words.
-    pub(crate) fn words(&self) -> Words<'_> {
+    pub fn words(&self) -> Words<'_> {
         Words { plan: &self.plan }
     }
 
@@ -141,7 +144,7 @@ impl<'a> Build<'a> {
     }
 
     /// Complains about a moment after the end of the run.
-    pub(crate) fn in_run(&mut self, time: SimTime, span: Span) {
+    pub fn in_run(&mut self, time: SimTime, span: Span) {
         let end = SimTime::ZERO + self.plan.duration;
         if time > end {
             let message = format!("{time} is after the end of the run");
@@ -150,7 +153,7 @@ impl<'a> Build<'a> {
     }
 
     /// When something begins, for which something of the run must be left.
-    pub(crate) fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
+    pub fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
             let message = "the run is over when this begins";
@@ -160,7 +163,7 @@ impl<'a> Build<'a> {
     }
 
     /// `from` and `until`, the whole run by default.
-    pub(crate) fn window(&mut self, table: &Table) -> (SimTime, SimTime) {
+    pub fn window(&mut self, table: &Table) -> (SimTime, SimTime) {
         let from = self.start(table, "from").unwrap_or(SimTime::ZERO);
         let until = self.time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
         if let Some(node) = table.get("until")

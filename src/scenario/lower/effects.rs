@@ -2,18 +2,18 @@
 
 use super::Build;
 use super::build::Why;
-use crate::net::LinkId;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::Item;
-use crate::scenario::facts::{Boots, Moves};
-use crate::scenario::types::HostRef;
-use crate::scenario::world_plan::Boot;
+use crate::diagnose::Mistake;
+use crate::document::Item;
+use crate::facts::{Boots, Moves};
+use crate::types::HostRef;
+use crate::world_plan::Boot;
 use std::collections::BTreeMap;
+use winstorm_sim::net::LinkId;
 
 impl Build<'_> {
     /// Nothing ever comes of the fault or step that is being read in a scenario where this says why. It is
     /// asked when the plan is finished.
-    pub(crate) fn idle_if(&mut self, why: impl Fn(&Build<'_>) -> Why + 'static) {
+    pub fn idle_if(&mut self, why: impl Fn(&Build<'_>) -> Why + 'static) {
         self.idle.push((self.reading, Box::new(why)));
     }
 
@@ -36,14 +36,14 @@ impl Build<'_> {
     }
 
     /// Whether a host is off from the beginning to the end.
-    pub(crate) fn never_runs(&self, host: HostRef) -> bool {
+    pub fn never_runs(&self, host: HostRef) -> bool {
         let mut boots = self.plan.facts::<Boots>();
         self.plan.hosts[host.index()].boot == Boot::Off
             && !boots.any(|(_, boots)| boots.0.contains(&host))
     }
 
     /// The links that a fault names, and the same in words. Nothing comes of it if nobody stands behind them.
-    pub(crate) fn hit_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
+    pub fn hit_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
         let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
         let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");

@@ -1,17 +1,17 @@
 //! What must hold, and when.
 
 use super::Build;
-use crate::base::{SimDuration, SimTime};
-use crate::scenario::check::says;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Item, Table};
-use crate::scenario::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::scenario::language::EXPECT;
-use crate::scenario::limits::{Bounds, CountRange};
-use crate::scenario::parameters::Setting;
-use crate::scenario::types::Span;
-use crate::scenario::values;
+use crate::check::says;
+use crate::diagnose::Mistake;
+use crate::document::{Item, Table};
+use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
+use crate::language::EXPECT;
+use crate::limits::{Bounds, CountRange};
+use crate::parameters::Setting;
+use crate::types::Span;
+use crate::values;
 use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
 
 impl Build<'_> {
     pub(super) fn expects(&mut self) {
@@ -39,7 +39,7 @@ impl Build<'_> {
             let kind = self.goal(node, table);
             return Some((name.to_string(), kind?));
         }
-        if !says(table, "goal", &EXPECT) {
+        if !says(self.plugins.vocabulary(), table, "goal", &EXPECT) {
             self.misplaced(
                 table,
                 &["after", "within", "stays"],
@@ -106,12 +106,7 @@ impl Build<'_> {
     }
 
     /// `at_least` and `at_most`; `what` needs one of them, which is said at `span`.
-    pub(crate) fn bounds<T: Setting>(
-        &mut self,
-        table: &Table,
-        what: &str,
-        span: Span,
-    ) -> Bounds<T> {
+    pub fn bounds<T: Setting>(&mut self, table: &Table, what: &str, span: Span) -> Bounds<T> {
         if table.get("at_least").or(table.get("at_most")).is_none() {
             self.out.refuse(span, format!("{what} needs a limit"), "add at_most or at_least");
         }
@@ -119,12 +114,7 @@ impl Build<'_> {
     }
 
     /// A range of numbers from two keys; complains if neither is there but one is needed.
-    pub(crate) fn count_range(
-        &mut self,
-        table: &Table,
-        keys: [&str; 2],
-        needed: bool,
-    ) -> CountRange {
+    pub fn count_range(&mut self, table: &Table, keys: [&str; 2], needed: bool) -> CountRange {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
         if needed && table.get(low).is_none() && table.get(high).is_none() {

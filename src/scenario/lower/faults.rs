@@ -1,18 +1,19 @@
 //! What breaks, when, and for how long.
 
 use super::Build;
-use crate::base::SimTime;
-use crate::measure::definition::slug;
-use crate::scenario::check::says;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Item, Table, Toml};
-use crate::scenario::fault::{FaultPlan, FaultSchedule};
-use crate::scenario::language::{FAULT, Kind, tables_of};
-use crate::scenario::types::FaultRef;
-use crate::scenario::values;
+use crate::check::says;
+use crate::diagnose::Mistake;
+use crate::document::{Item, Table, Toml};
+use crate::fault::{FaultPlan, FaultSchedule};
+use crate::grammar::Vocabulary;
+use crate::language::{FAULT, Kind, tables_of};
+use crate::metrics::definition::slug;
+use crate::types::FaultRef;
+use crate::values;
+use winstorm_base::SimTime;
 
 impl Build<'_> {
-    pub(crate) fn faults(&mut self) {
+    pub fn faults(&mut self) {
         for (node, bundle) in self.one_by_one("fault") {
             let Some(table) = node.table() else { continue };
             self.reading = node.span;
@@ -36,7 +37,7 @@ impl Build<'_> {
                 }
             }
             let family = self.family(table);
-            let made = made_label(table);
+            let made = made_label(self.plugins.vocabulary(), table);
             let label = table.text("label").map(str::to_string).unwrap_or(made);
             let (Some(what), Some(schedule)) = (what, schedule) else {
                 // Its label stays known, so that `after` does not complain too.
@@ -83,7 +84,7 @@ impl Build<'_> {
     }
 
     /// The label of a fault or step that is this one, case and punctuation aside.
-    pub(crate) fn labelled_like(&self, label: &str) -> Option<String> {
+    pub fn labelled_like(&self, label: &str) -> Option<String> {
         let same = self.fault_labels.contains_key(label) || self.step_labels.contains_key(label);
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
     }
@@ -120,7 +121,10 @@ impl Build<'_> {
         if let Some((low, high)) = between {
             return Some(FaultSchedule::Between(low, high));
         }
-        if !["at", "between", "every"].iter().any(|key| says(table, key, &FAULT)) {
+        if !["at", "between", "every"]
+            .iter()
+            .any(|key| says(self.plugins.vocabulary(), table, key, &FAULT))
+        {
             let mistake = Mistake::new(self.label_span(node, table), "this fault has no time");
             self.out.add(
                 mistake.note("write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\""),
@@ -130,13 +134,13 @@ impl Build<'_> {
     }
 
     /// Where to point when a whole entry is meant: at its first key.
-    pub(crate) fn label_span(&self, node: &Item, table: &Table) -> crate::scenario::document::Span {
+    pub fn label_span(&self, node: &Item, table: &Table) -> crate::document::Span {
         table.entries.first().map_or(node.span, |e| e.key_span)
     }
 }
 
 /// A label made from what a fault does: `power_cut wins-a`.
-pub fn made_label(table: &Table) -> String {
+pub fn made_label(vocabulary: &Vocabulary, table: &Table) -> String {
     let Some(entry) = table.entries.iter().find(|e| !FAULT.is_beside(&e.key)) else {
         return "fault".to_string();
     };
@@ -151,7 +155,8 @@ pub fn made_label(table: &Table) -> String {
         None => texts(&entry.node),
         Some(inner) => {
             // Those of its keys that name something.
-            let tables = FAULT.find(&entry.key).into_iter().flat_map(|key| tables_of(&key.kind));
+            let tables =
+                FAULT.find(vocabulary, &entry.key).into_iter().flat_map(|key| tables_of(&key.kind));
             let keys = tables.flat_map(|table| table.keys);
             let keys = keys.filter(|key| {
                 matches!(key.kind, Kind::Hosts | Kind::Ref(_) | Kind::Refs(_) | Kind::Text)

@@ -2,20 +2,20 @@
 
 use super::Build;
 use super::names::in_capitals;
-use crate::base::SimTime;
-use crate::measure::figures::so_many;
-use crate::net::SubnetId;
-use crate::protocols::{protocols, setups};
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Item, Table, Toml};
-use crate::scenario::expand::{Expanded, label};
-use crate::scenario::language::{CPU_PARAMETERS, DISK_PARAMETERS};
-use crate::scenario::types::{GroupRef, HostRef};
-use crate::scenario::values;
-use crate::scenario::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
-use crate::sim::disk::DiskParams;
-use crate::wire::{NetbiosName, Suffix};
+use crate::diagnose::Mistake;
+use crate::document::{Entry, Item, Table, Toml};
+use crate::expand::{Expanded, label};
+use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
+use crate::plugins::Plugins;
+use crate::types::{GroupRef, HostRef};
+use crate::values;
+use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_base::figures::so_many;
+use winstorm_sim::disk::DiskParams;
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::{NetbiosName, Suffix};
 
 impl Build<'_> {
     pub(super) fn hosts(&mut self) {
@@ -33,7 +33,7 @@ impl Build<'_> {
             // A subnet that is missing or unknown has been reported; any other keeps the host known.
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
-            let group = group(entry, table);
+            let group = group(self.plugins, entry, table);
             for (n, made) in names.iter().enumerate() {
                 if n == 0 || group.is_apart {
                     self.plan.groups.push(group.clone());
@@ -85,7 +85,7 @@ impl Build<'_> {
             has_server: false,
             needs_registry: false,
         });
-        setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
+        self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
     /// Addresses: those the file gives first, then routers, then the other hosts in file order.
@@ -108,12 +108,7 @@ impl Build<'_> {
     }
 
     /// An address for each of so many hosts: counted on from one, or out of a list of addresses and ranges.
-    pub(crate) fn address_each(
-        &mut self,
-        node: &Item,
-        hosts: usize,
-        may_be_more: bool,
-    ) -> Vec<Ipv4Addr> {
+    pub fn address_each(&mut self, node: &Item, hosts: usize, may_be_more: bool) -> Vec<Ipv4Addr> {
         if !matches!(node.value, Toml::List(_)) {
             let first = node.text().and_then(|text| values::address(text).ok());
             return first
@@ -150,11 +145,12 @@ impl Build<'_> {
 
     fn address_others(&mut self) {
         let mut entries = self.hosts_by_entry();
-        let ranges = entries.iter().flat_map(|(host, _)| protocols().map(|p| (p.gives_out)(host)));
+        let ranges =
+            entries.iter().flat_map(|(host, _)| self.plugins.iter().map(|p| (p.gives_out)(host)));
         self.given_out = ranges.flatten().collect();
         // One that the file gives and that could not be had has been reported; others come in the run.
         entries.retain(|(host, _)| {
-            host.get("address").is_none() && !protocols().any(|p| (p.brings_address)(host))
+            host.get("address").is_none() && !self.plugins.iter().any(|p| (p.brings_address)(host))
         });
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
         for host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
@@ -182,7 +178,7 @@ impl Build<'_> {
 }
 
 /// What the hosts of an entry share; registries and programs come later.
-pub(super) fn group(entry: &Entry, table: &Table) -> GroupPlan {
+pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPlan {
     let clock = table.inner("clock");
     GroupPlan {
         template: entry.key.clone(),
@@ -195,7 +191,7 @@ pub(super) fn group(entry: &Entry, table: &Table) -> GroupPlan {
         cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
         disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
         boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
-        is_apart: setups().any(|setup| setup.sets_apart(table)),
+        is_apart: plugins.setups().any(|setup| setup.sets_apart(table)),
         are_clients: false,
         registry: Vec::new(),
         programs: Vec::new(),
@@ -204,8 +200,7 @@ pub(super) fn group(entry: &Entry, table: &Table) -> GroupPlan {
 
 /// The version that a word names.
 fn profile(word: &str) -> HostProfile {
-    if let Some(later) = crate::scenario::LaterWindows::ALL.iter().find(|later| later.word == word)
-    {
+    if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.word == word) {
         return HostProfile::Later(later);
     }
     match values::version(word) {

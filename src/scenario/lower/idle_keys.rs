@@ -2,10 +2,10 @@
 //! all the same.
 
 use super::Build;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::Table;
-use crate::scenario::types::HostRef;
-use crate::scenario::world_plan::HostPlan;
+use crate::diagnose::Mistake;
+use crate::document::Table;
+use crate::types::HostRef;
+use crate::world_plan::HostPlan;
 
 impl<'a> Build<'a> {
     pub(super) fn idle_keys(&mut self) {
@@ -36,14 +36,14 @@ impl<'a> Build<'a> {
     }
 
     /// Remarks a key, if it is there.
-    pub(crate) fn no_effect(&mut self, table: &Table, key: &str, why: &str) {
+    pub fn no_effect(&mut self, table: &Table, key: &str, why: &str) {
         if let Some(span) = table.key_span(key) {
             self.out.remark(Mistake::new(span, format!("`{key}` has no effect: {why}")));
         }
     }
 
     /// The first hosts of groups whose entries are the same in every variant of the scenario.
-    pub(crate) fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
+    pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
             !self.changes(&format!("host.{}", self.plan.group_of(*host).template))
@@ -53,7 +53,7 @@ impl<'a> Build<'a> {
 
     /// Whether something else may stand at a path in another variant of the scenario: there the key may have
     /// its effect.
-    pub(crate) fn changes(&self, path: &str) -> bool {
+    pub fn changes(&self, path: &str) -> bool {
         let texts = |table: &Table| -> Vec<String> {
             let inner = table.entries.iter().filter_map(|entry| entry.node.table());
             let inner = inner.flat_map(|inner| inner.entries.iter().map(|entry| entry.key.clone()));

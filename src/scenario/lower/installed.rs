@@ -2,24 +2,23 @@
 
 use super::Build;
 use super::hosts::group;
-use crate::protocols::{keys, setups, words};
-use crate::scenario::document::{Entry, Table};
-use crate::scenario::installed::{Installed, InstalledPlan};
-use crate::scenario::setup::ReadPass;
-use crate::scenario::types::{DurationRange, GroupRef, HostRef};
-use crate::scenario::word::Of;
-use crate::scenario::world_plan::{Boot, GroupPlan, HostPlan};
-use crate::sim::AdapterSpec;
+use crate::document::{Entry, Table};
+use crate::installed::{Installed, InstalledPlan};
+use crate::setup::ReadPass;
+use crate::types::{DurationRange, GroupRef, HostRef};
+use crate::word::Of;
+use crate::world_plan::{Boot, GroupPlan, HostPlan};
+use winstorm_sim::AdapterSpec;
 
 impl Build<'_> {
     /// A router runs no services; one that shall is also a host, with the router's own addresses.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
         let table = entry.node.table()?;
-        keys(|p| p.routers).find_map(|key| table.get(key.name))?;
+        self.plugins.keywords(|p| p.routers).find_map(|word| table.get(word.key.name))?;
         let attached = self.plan.routers.iter().find(|own| own.name == entry.key)?.attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();
-        self.plan.groups.push(GroupPlan { boot_takes, ..group(entry, table) });
+        self.plan.groups.push(GroupPlan { boot_takes, ..group(self.plugins, entry, table) });
         self.group_entries.push(usize::MAX);
         let interface = |&(subnet, address): &_| AdapterSpec { subnet, address, bound: true };
         let host = HostRef(self.plan.hosts.len() as u32);
@@ -39,7 +38,7 @@ impl Build<'_> {
 
     /// Protocols read what is theirs.
     pub(super) fn pass(&mut self, pass: ReadPass) {
-        setups().for_each(|setup| setup.read(self, pass));
+        self.plugins.setups().for_each(|setup| setup.read(self, pass));
     }
 
     /// What runs on hosts and routers, once everything they may speak of is known.
@@ -57,7 +56,10 @@ impl Build<'_> {
 
     fn installed_on(&mut self, table: &Table, of: Of<Installed>, hosts: Vec<HostRef>) {
         for entry in &table.entries {
-            let Some(word) = words(of).find(|word| word.key.name == entry.key) else { continue };
+            let Some(word) = self.plugins.keywords(of).find(|word| word.key.name == entry.key)
+            else {
+                continue;
+            };
             self.installing.clone_from(&hosts);
             // An entry with a mistake may have made no host.
             if let Some(what) = self.read_word(word, entry).filter(|_| !hosts.is_empty()) {

@@ -1,11 +1,11 @@
 //! Further adapters of hosts, such as those on the interconnect of a cluster.
 
 use super::Build;
-use crate::scenario::document::{Item, Span, Toml, text_node};
-use crate::scenario::types::HostRef;
-use crate::scenario::values;
-use crate::sim::AdapterSpec;
+use crate::document::{Item, Span, Toml, text_node};
+use crate::types::HostRef;
+use crate::values;
 use std::net::Ipv4Addr;
+use winstorm_sim::AdapterSpec;
 
 /// Adapters one host may have beside its first: more than any machine of the time had slots for.
 const INTERFACES_MAX: usize = 16;

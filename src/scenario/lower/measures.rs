@@ -2,23 +2,21 @@
 //! limit in its unit?
 
 use super::Build;
-use crate::measure::catalogue;
-use crate::measure::definition::{Definition, Needs, slug};
-use crate::protocols::setups;
-use crate::scenario::condition::Measured;
-use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Item, Table};
-use crate::scenario::fault::{FaultPlan, FaultSchedule};
-use crate::scenario::limits::{Figure, Limit, LimitValue};
-use crate::scenario::types::Span;
-use crate::scenario::values;
+use crate::condition::Measured;
+use crate::diagnose::{Basis, Mistake, listed, nearest};
+use crate::document::{Item, Table};
+use crate::fault::{FaultPlan, FaultSchedule};
+use crate::limits::{Figure, Limit, LimitValue};
+use crate::metrics::definition::{Definition, Needs, slug};
+use crate::types::Span;
+use crate::values;
 
 /// Names shown of a thing that a measure is about.
 const LISTED: usize = 12;
 
 impl Build<'_> {
     /// A measure and its limits.
-    pub(crate) fn measure(&mut self, table: &Table) -> Option<Measured> {
+    pub fn measure(&mut self, table: &Table) -> Option<Measured> {
         let node = table.get("name")?;
         let name = node.text()?;
         let figure = table.value("figure").unwrap_or_default();
@@ -37,7 +35,12 @@ impl Build<'_> {
             at_least,
             at_most: self.limit(said.at_most, table.span("at_most"), &what, unit),
         };
-        Some(Measured { name: name.to_string(), figure, limit })
+        Some(Measured {
+            definition: self.plugins.catalogue().find(&name),
+            name: name.to_string(),
+            figure,
+            limit,
+        })
     }
 
     /// A limit, which has to be in the unit of its measure.
@@ -66,7 +69,7 @@ impl Build<'_> {
         let fits = |definition: &&Definition| {
             definition.parts(name).is_some_and(|parts| self.are_there(definition, &parts))
         };
-        if let Some(definition) = catalogue::all().find(fits) {
+        if let Some(definition) = self.plugins.catalogue().metrics().find(fits) {
             let parts = definition.parts(name).unwrap_or_default();
             let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
             let lacks = match definition.needs {
@@ -78,7 +81,9 @@ impl Build<'_> {
                         .is_none_or(|swarm| swarm.withholds != (needs == Needs::Withholding))
                         .then_some("it has no swarm with such a budget")
                 }
-                needs => setups().find_map(|setup| setup.lacks(&self.plan, needs, &faults)),
+                needs => {
+                    self.plugins.setups().find_map(|setup| setup.lacks(&self.plan, needs, &faults))
+                }
             };
             if let Some(why) = lacks {
                 let message = format!("this scenario never measures `{name}`");
@@ -91,7 +96,11 @@ impl Build<'_> {
         let near = nearest(name, known.iter().map(String::as_str));
         let mistake = Mistake::new(node.span, format!("unknown measure `{name}`")).suggest(near);
         // A pattern without its things here says more than the whole list.
-        let pattern = catalogue::find(name).filter(|definition| definition.parts(name).is_some());
+        let pattern = self
+            .plugins
+            .catalogue()
+            .find(name)
+            .filter(|definition| definition.parts(name).is_some());
         let mistake = match pattern {
             Some(definition) => mistake.note(self.things_of(definition)),
             None => mistake,
@@ -106,7 +115,7 @@ impl Build<'_> {
             "LABEL" => self.faults_called(part).next().is_some(),
             "ID" => part
                 .parse::<u16>()
-                .is_ok_and(|id| catalogue::events(|_| true).iter().any(|e| e.id == id)),
+                .is_ok_and(|id| self.plugins.catalogue().events().iter().any(|e| e.id == id)),
             "ARTICLE" => values::is_article(part),
             _ => self.parts_for(definition, what, parts[0]).iter().any(|known| known == part),
         })
@@ -129,7 +138,7 @@ impl Build<'_> {
     /// Names that this scenario records, or could.
     fn measure_names(&self) -> Vec<String> {
         let mut names = Vec::new();
-        for definition in catalogue::all() {
+        for definition in self.plugins.catalogue().metrics() {
             let mut words = definition.placeholders();
             let (outer, inner) = (words.next(), words.next());
             let parts = |word: Option<&str>, first: &str| {
@@ -155,7 +164,7 @@ impl Build<'_> {
                     .collect(),
             ),
             "LABEL" => Some(self.plan.faults.iter().map(part_of).collect()),
-            _ => setups().find_map(|setup| setup.measured(&self.plan, word, within)),
+            _ => self.plugins.setups().find_map(|setup| setup.measured(&self.plan, word, within)),
         }
     }
 

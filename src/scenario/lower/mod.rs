@@ -26,7 +26,7 @@ mod workloads;
 
 pub use build::{Build, ReadFile};
 pub use faults::made_label;
-pub(crate) use names::in_capitals;
+pub use names::in_capitals;
 pub use several::each_alone;
 pub use steps::made_label as made_step_label;
 
@@ -35,13 +35,14 @@ use super::document::{Item, Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
-use crate::base::{Digest, SimDuration};
-use crate::protocols::protocols;
-use crate::wire::CodePage;
+use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{Digest, SimDuration};
+use winstorm_wire::CodePage;
 
 /// Turns a document into a plan, with all mistakes, also those that only follow from others.
 pub fn lower(
+    plugins: &Plugins,
     root: &Table,
     story: Vec<String>,
     out: &mut Mistakes,
@@ -49,21 +50,21 @@ pub fn lower(
 ) -> Plan {
     let text = |key| root.get(key).and_then(Item::text);
     let duration = text("duration").and_then(|t| values::interval(t).ok());
-    let plan = Plan {
+    let mut plan = Plan {
         title: text("title").unwrap_or_default().to_string(),
         story,
         // With a bad duration nothing is late: that mistake has been reported.
         duration: duration.unwrap_or(SimDuration::MAX),
         seed: root.count("seed").unwrap_or(1),
-        epoch_unix_s: root
-            .parse("epoch", values::calendar)
-            .unwrap_or(crate::scenario::EPOCH_UNIX_S),
+        epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
         // The loader has made it current before the first name was read.
         code_page: CodePage::current(),
         has_small: root.get("small").is_some(),
         ..Plan::default()
     };
+    plan.parts.of_mut().push(plugins.clone());
     let mut build = Build {
+        plugins,
         root,
         out,
         files: read_file,
@@ -108,6 +109,6 @@ pub fn lower(
     build.kb();
     build.without_effect();
     build.idle_keys();
-    protocols().flat_map(|p| p.checks).for_each(|check| check(&mut build));
+    plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut build));
     Plan { said: build.said.value(), ..build.plan }
 }

@@ -2,13 +2,13 @@
 //! too late for anything to be judged, is a mistake.
 
 use super::Build;
-use crate::base::{SimDuration, SimTime};
-use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::Item;
-use crate::scenario::expectation::Moment;
-use crate::scenario::fault::{FaultPlan, FaultSchedule};
-use crate::scenario::types::{DurationRange, FaultRef, StepRef};
-use crate::scenario::values;
+use crate::diagnose::{Basis, Mistake, nearest};
+use crate::document::Item;
+use crate::expectation::Moment;
+use crate::fault::{FaultPlan, FaultSchedule};
+use crate::types::{DurationRange, FaultRef, StepRef};
+use crate::values;
+use winstorm_base::{SimDuration, SimTime};
 
 /// When a moment comes.
 #[derive(Copy, Clone, Debug)]

@@ -1,30 +1,32 @@
 //! What texts refer to: hosts by name, pattern or words; addresses.
 
 use super::Build;
-use crate::net::SubnetId;
-use crate::protocols::setups;
-use crate::scenario::diagnose::{Basis, Mistake, listed, nearest};
-use crate::scenario::document::{Item, Span, Table, text_node};
-use crate::scenario::expand;
-use crate::scenario::target::{Choose, HostTarget};
-use crate::scenario::types::HostRef;
-use crate::wire::{NetbiosName, Suffix};
+use crate::diagnose::{Basis, Mistake, listed, nearest};
+use crate::document::{Item, Span, Table, text_node};
+use crate::expand;
+use crate::target::{Choose, HostTarget};
+use crate::types::HostRef;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_registry::services::netbt;
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Names of hosts in a message.
 const LISTED: usize = 24;
 
 impl Build<'_> {
     /// A set of hosts that may be drawn from: `one of wins-*`.
-    pub(crate) fn target(&mut self, node: &Item) -> Option<HostTarget> {
+    pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
         let mut hosts = BTreeSet::new();
         let mut choose = Choose::All;
         let mut failed = false;
         let items = node.items();
         for item in items {
             let Some(text) = item.text() else { continue };
-            if let Some(owner) = setups().find_map(|setup| setup.target(self, text, item.span)) {
+            if let Some(owner) =
+                self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))
+            {
                 if items.len() > 1 {
                     self.mistake(item.span, "a word for nodes cannot be one of several in a list");
                 }
@@ -47,7 +49,7 @@ impl Build<'_> {
     }
 
     /// A set of hosts, all of it.
-    pub(crate) fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
+    pub fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
         let Some(target) = self.target(node) else { return Vec::new() };
         let message = match target.choose {
             Choose::All => return target.hosts,
@@ -59,7 +61,7 @@ impl Build<'_> {
     }
 
     /// Hosts of a step: names, or whoever owns something, but nobody drawn.
-    pub(crate) fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
+    pub fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.choose, Choose::One | Choose::Half | Choose::Count(_)) {
             let message = "only faults are drawn from a set";
@@ -69,15 +71,15 @@ impl Build<'_> {
     }
 
     /// The hosts of a workload.
-    pub(crate) fn clients_in(&mut self, table: &Table) -> Option<Vec<HostRef>> {
+    pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostRef>> {
         let node = table.get("hosts")?;
         let hosts = self.host_set(node);
-        setups().for_each(|setup| setup.check_workers(self, &hosts, node.span));
+        self.plugins.setups().for_each(|setup| setup.check_workers(self, &hosts, node.span));
         (!hosts.is_empty()).then_some(hosts)
     }
 
     /// The hosts a text stands for, in plan order. Complains and gives `None` if there are none.
-    pub(crate) fn select(&mut self, text: &str, span: Span) -> Option<Vec<HostRef>> {
+    pub fn select(&mut self, text: &str, span: Span) -> Option<Vec<HostRef>> {
         let text = text.trim();
         if let Some(&host) = self.hosts_by_name.get(text) {
             return Some(vec![host]);
@@ -87,7 +89,9 @@ impl Build<'_> {
             let node = text_node(name.trim(), span);
             let subnet = self.subnet(&node)?;
             all.filter(|h| self.plan.hosts[h.index()].subnet == subnet).collect()
-        } else if let Some(set) = setups().find_map(|setup| setup.select(self, text, span)) {
+        } else if let Some(set) =
+            self.plugins.setups().find_map(|setup| setup.select(self, text, span))
+        {
             set?
         } else if text.contains('{') {
             let names = self.template(text, span)?;
@@ -118,7 +122,7 @@ impl Build<'_> {
     }
 
     /// Whether a text is meant for hosts: the name of one, a pattern, or words for a set.
-    pub(crate) fn means_hosts(&self, text: &str) -> bool {
+    pub fn means_hosts(&self, text: &str) -> bool {
         self.hosts_by_name.contains_key(text)
             || text.contains(['*', '{', ' '])
             || self.sets().contains(&text)
@@ -126,7 +130,7 @@ impl Build<'_> {
 
     fn sets(&self) -> Vec<&'static str> {
         let mut sets = vec!["hosts", "clients", "subnet NAME"];
-        sets.extend(setups().flat_map(|setup| setup.sets(&self.plan)));
+        sets.extend(self.plugins.setups().flat_map(|setup| setup.sets(&self.plan)));
         sets.sort_by_key(|set| set.ends_with("NAME"));
         sets
     }
@@ -153,7 +157,7 @@ impl Build<'_> {
     }
 
     /// One host by its name.
-    pub(crate) fn host(&mut self, node: &Item) -> Option<HostRef> {
+    pub fn host(&mut self, node: &Item) -> Option<HostRef> {
         let text = node.text()?;
         let found = self.hosts_by_name.get(text).copied();
         if found.is_none() {
@@ -163,9 +167,9 @@ impl Build<'_> {
     }
 
     /// An address, written as such or as the host that has it.
-    pub(crate) fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostRef>)> {
+    pub fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostRef>)> {
         let text = node.text()?;
-        let server = setups().find_map(|setup| setup.virtual_server(&self.plan, text));
+        let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
             let host = self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has(address));
             return Some((address, host.or(server.map(|(_, server)| server))));
@@ -184,7 +188,7 @@ impl Build<'_> {
     }
 
     /// Addresses in a list; a pattern stands for the addresses of its hosts.
-    pub(crate) fn addresses_of(&mut self, items: &[Item]) -> Vec<Ipv4Addr> {
+    pub fn addresses_of(&mut self, items: &[Item]) -> Vec<Ipv4Addr> {
         let mut addresses = Vec::new();
         for node in items {
             match node.text() {
@@ -199,13 +203,13 @@ impl Build<'_> {
     }
 
     /// Subnets, if every item names one.
-    pub(crate) fn subnet_named(&self, name: &str) -> Option<SubnetId> {
+    pub fn subnet_named(&self, name: &str) -> Option<SubnetId> {
         self.plan.subnets.iter().position(|s| s.name == name).map(|at| SubnetId(at as u32))
     }
 }
 
 /// A computer's or group's name as it will stand on the wire: in the capitals of the code page.
-pub(crate) fn in_capitals(text: &str) -> String {
+pub fn in_capitals(text: &str) -> String {
     NetbiosName::new(text, Suffix::SERVER).map_or_else(|_| text.to_string(), |name| name.text())
 }
 
@@ -223,5 +227,14 @@ fn quantity(text: &str) -> (Choose, &str) {
             Ok(n) if n > 0 => (Choose::Count(n), rest),
             _ => (Choose::All, text),
         },
+    }
+}
+
+impl Build<'_> {
+    /// The NetBIOS scope that a value says.
+    pub fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
+        let text =
+            if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };
+        netbt::scope_of(&text).map_err(|why| self.mistake(node.span, why.to_string())).ok()
     }
 }

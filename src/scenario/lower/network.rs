@@ -1,15 +1,15 @@
 //! Subnets, routers, links, and which address belongs to whom.
 
 use super::Build;
-use crate::base::{Odds, SimDuration};
-use crate::net::{LinkId, MediumConfig, Prefix, RouterConfig, RouterId, SubnetId};
-use crate::scenario::diagnose::{Basis, Mistake};
-use crate::scenario::document::{Item, Span, Table};
-use crate::scenario::types::DurationRange;
-use crate::scenario::values;
-use crate::scenario::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
+use crate::diagnose::{Basis, Mistake};
+use crate::document::{Item, Span, Table};
+use crate::types::DurationRange;
+use crate::values;
+use crate::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
+use winstorm_base::{Odds, Prefix, SimDuration};
+use winstorm_sim::net::{LinkId, MediumConfig, RouterConfig, RouterId, SubnetId};
 
 /// What may wait for a slow line, in bytes, unless the file says otherwise.
 const QUEUE_BYTES: u64 = 64 << 10;
@@ -17,7 +17,7 @@ const QUEUE_BYTES: u64 = 64 << 10;
 const FIRST_HOST: u32 = 10;
 
 impl Build<'_> {
-    pub(crate) fn subnets(&mut self) {
+    pub fn subnets(&mut self) {
         for entry in self.named("subnet") {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
@@ -47,7 +47,7 @@ impl Build<'_> {
         }
     }
 
-    pub(crate) fn routers(&mut self) {
+    pub fn routers(&mut self) {
         for entry in self.named("router") {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "router", entry.key_span);
@@ -87,7 +87,7 @@ impl Build<'_> {
         }
     }
 
-    pub(crate) fn links(&mut self) {
+    pub fn links(&mut self) {
         for entry in self.named("link") {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "link", entry.key_span);
@@ -168,12 +168,12 @@ impl Build<'_> {
     }
 
     /// Whether packets can pass from one subnet to another.
-    pub(crate) fn reachable(&self, a: SubnetId, b: SubnetId) -> bool {
+    pub fn reachable(&self, a: SubnetId, b: SubnetId) -> bool {
         self.islands[a.index()] == self.islands[b.index()]
     }
 
     /// The places, among these names, of those that a value names.
-    pub(crate) fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
+    pub fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
         if node.items().is_empty() {
             self.mistake(node.span, format!("this names no {what}"));
         }
@@ -182,13 +182,7 @@ impl Build<'_> {
     }
 
     /// The place of the one that a text names. `none` is what is said where there are none at all.
-    pub(crate) fn one_of(
-        &mut self,
-        node: &Item,
-        what: &str,
-        names: &[String],
-        none: &str,
-    ) -> Option<u32> {
+    pub fn one_of(&mut self, node: &Item, what: &str, names: &[String], none: &str) -> Option<u32> {
         let text = node.text()?;
         let found = names.iter().position(|name| name == text);
         if found.is_none() {
@@ -199,7 +193,7 @@ impl Build<'_> {
     }
 
     /// The subnet a value names.
-    pub(crate) fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
+    pub fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
         self.subnet_named(node.text()?).or_else(|| {
             let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
             self.one_of(node, "subnet", &names, "subnets: ").map(SubnetId)
@@ -207,7 +201,7 @@ impl Build<'_> {
     }
 
     /// Reserves an address somebody asked for by name; complains if it cannot be.
-    pub(crate) fn take_address(
+    pub fn take_address(
         &mut self,
         subnet: SubnetId,
         address: Ipv4Addr,
@@ -237,7 +231,7 @@ impl Build<'_> {
     }
 
     /// The next free address of a subnet.
-    pub(crate) fn free_address(&mut self, subnet: SubnetId, owner: &str) -> Option<Ipv4Addr> {
+    pub fn free_address(&mut self, subnet: SubnetId, owner: &str) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let first = if prefix.bits() <= 24 { FIRST_HOST } else { 1 };
         let address =
@@ -247,12 +241,7 @@ impl Build<'_> {
     }
 
     /// The same, of which the lack is a mistake at `span`.
-    pub(crate) fn needs_address(
-        &mut self,
-        on: SubnetId,
-        owner: &str,
-        span: Span,
-    ) -> Option<Ipv4Addr> {
+    pub fn needs_address(&mut self, on: SubnetId, owner: &str, span: Span) -> Option<Ipv4Addr> {
         let found = self.free_address(on, owner);
         if found.is_none() {
             self.mistake(span, format!("subnet `{}` is full", self.plan.subnets[on.index()].name));
@@ -275,7 +264,7 @@ impl Build<'_> {
     }
 
     /// Gives routers without an address the lowest free one.
-    pub(crate) fn address_routers(&mut self) {
+    pub fn address_routers(&mut self) {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {

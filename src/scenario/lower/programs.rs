@@ -4,18 +4,18 @@
 //! runs, and may crash.
 
 use super::Build;
-use crate::base::{Odds, SimDuration};
-use crate::registry::{
+use crate::diagnose::Mistake;
+use crate::document::{Item, Span, Table, Toml};
+use crate::registry_file::RegistryFile;
+use crate::types::{DurationRange, HostRef};
+use crate::values;
+use std::sync::Arc;
+use winstorm_base::{Odds, SimDuration};
+use winstorm_registry::{
     KeyPath, PassedOver, PathError, REG_QWORD, RegFile, RegMistake, Value as Data, reg_file_text,
 };
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Item, Span, Table, Toml};
-use crate::scenario::registry_file::RegistryFile;
-use crate::scenario::types::{DurationRange, HostRef};
-use crate::scenario::values;
-use crate::sim::shared::Flush;
-use crate::sim::{ProgramFile, ProgramSpec, ProgramWrite};
-use std::sync::Arc;
+use winstorm_sim::shared::Flush;
+use winstorm_sim::{ProgramFile, ProgramSpec, ProgramWrite};
 
 /// How long an invented service takes to start, and to stop, unless the file says otherwise.
 const STARTS_IN: DurationRange = DurationRange::fixed(SimDuration::from_secs(1));
@@ -43,7 +43,7 @@ const REG_MISTAKES_SHOWN: usize = 5;
 
 impl Build<'_> {
     /// The path of a key, relative to HKLM.
-    pub(crate) fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
+    pub fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
         let text = node.text()?;
         let error = match KeyPath::parse(text) {
             Ok(key) => return Some(key.in_current_control_set()),
@@ -66,7 +66,7 @@ impl Build<'_> {
     }
 
     /// The data of a value: a number, a text, a list of texts, or a table for the other kinds.
-    pub(crate) fn registry_data(&mut self, node: &Item) -> Option<Data> {
+    pub fn registry_data(&mut self, node: &Item) -> Option<Data> {
         let data = match &node.value {
             Toml::Integer(Some(n)) => u32::try_from(*n).ok().map(Data::Dword),
             Toml::Text(text) => Some(Data::sz(text)),
@@ -113,7 +113,7 @@ impl Build<'_> {
     }
 
     /// A `.reg` file, or the text itself if it has several lines. Every line that is wrong is named.
-    pub(crate) fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
+    pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
         let inline = own.contains('\n');
         let (path, text) = match inline {
@@ -143,7 +143,7 @@ impl Build<'_> {
     }
 
     /// A mistake or remark in a line of a `.reg` text: of its file, or of the scenario if it stands there.
-    pub(crate) fn in_reg_text(
+    pub fn in_reg_text(
         &self,
         node: &Item,
         file: &RegistryFile,
@@ -182,7 +182,7 @@ impl Build<'_> {
     }
 
     /// Complains of the first of these hosts that does not have an invented service.
-    pub(crate) fn have_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
+    pub fn have_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
         let is_it = |own: &ProgramSpec| own.name.eq_ignore_ascii_case(program);
         let mut all = hosts.iter().map(|&host| (host, &self.plan.group_of(host).programs));
         let Some((host, programs)) = all.find(|(_, own)| !own.iter().any(is_it)) else { return };
@@ -196,7 +196,7 @@ impl Build<'_> {
     }
 
     /// The services and programs of a host entry.
-    pub(crate) fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
+    pub fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let Some(list) = table.get("service").and_then(Item::table) else { return Vec::new() };
         let mut programs: Vec<ProgramSpec> = Vec::new();
         for entry in &list.entries {

@@ -2,19 +2,18 @@
 //! keys, within the same limits, and gives way to them. What has no effect is remarked, line by line.
 
 use super::Build;
-use crate::protocols::setups;
-use crate::registry::services::{
+use crate::diagnose::{Mistake, nearest};
+use crate::registry_file::{RegistryFile, SaidIn, Values, service_key};
+use crate::setup::IdleService;
+use crate::types::HostRef;
+use winstorm_registry::services::{
     ADDRESS_KEY, ParameterMistake, ServiceEntry, ServiceKey, StartType, Unread,
 };
-use crate::registry::{KeyPath, Registry, Value};
-use crate::scenario::diagnose::{Mistake, nearest};
-use crate::scenario::registry_file::{RegistryFile, SaidIn, Values, service_key};
-use crate::scenario::setup::IdleService;
-use crate::scenario::types::HostRef;
+use winstorm_registry::{KeyPath, Registry, Value};
 
 impl Build<'_> {
     /// What the registry files of a host say of a service.
-    pub(crate) fn service_values(&self, host: HostRef, service: &str) -> Values<'static> {
+    pub fn service_values(&self, host: HostRef, service: &str) -> Values<'static> {
         let (mut registry, key) = (Registry::new(), service_key(service));
         for file in &self.plan.group_of(host).registry {
             registry.apply_where(&file.contents, |at| at.is_within(&key) || key.is_within(at));
@@ -23,7 +22,7 @@ impl Build<'_> {
     }
 
     /// A mistake or remark about a value, or a key, in the line that sets it.
-    pub(crate) fn at_value(
+    pub fn at_value(
         &self,
         origin: SaidIn<'_>,
         key: &KeyPath,
@@ -48,7 +47,7 @@ impl Build<'_> {
         }
     }
 
-    pub(crate) fn unusable(&mut self, origin: SaidIn<'_>, mistakes: &[ParameterMistake]) {
+    pub fn unusable(&mut self, origin: SaidIn<'_>, mistakes: &[ParameterMistake]) {
         for ParameterMistake { path, name, expected, found } in mistakes {
             let (key, value) = match path.join(name) {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
@@ -61,7 +60,7 @@ impl Build<'_> {
     }
 
     /// What a service does not read although it is there: misspelt, in another key, or not modelled.
-    pub(crate) fn unread(&mut self, said: &Values<'_>, service: &'static ServiceKey) {
+    pub fn unread(&mut self, said: &Values<'_>, service: &'static ServiceKey) {
         let (origin, registry) = (said.origin, &said.registry);
         for Unread { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());
@@ -101,7 +100,7 @@ impl Build<'_> {
 
     /// Services of which a host's registry says nothing that counts, and why.
     fn idle_services(&self, host: HostRef) -> Vec<IdleService> {
-        setups().flat_map(|setup| setup.idle_services(&self.plan, host)).collect()
+        self.plugins.setups().flat_map(|setup| setup.idle_services(&self.plan, host)).collect()
     }
 
     /// Says where the registry files of hosts speak of such services.
@@ -145,7 +144,7 @@ impl Build<'_> {
     }
 
     /// Says what has no effect, or another than it seems, of what a step writes into registries.
-    pub(crate) fn check_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
+    pub fn check_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for (service, why) in idle {
             let everywhere =
@@ -154,6 +153,6 @@ impl Build<'_> {
                 self.idle(said, service, why);
             }
         }
-        setups().for_each(|setup| setup.check_edit(self, hosts, said));
+        self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, said));
     }
 }

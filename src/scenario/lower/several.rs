@@ -2,11 +2,11 @@
 //! the label and thus the chance that it would have in an entry of its own.
 
 use super::Build;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Item, Table, Toml};
-use crate::scenario::language::{EACH_OF, FAULT};
-use crate::scenario::plan::Plan;
-use crate::scenario::types::{BundlePlan, BundleRef};
+use crate::diagnose::Mistake;
+use crate::document::{Entry, Item, Table, Toml};
+use crate::language::{EACH_OF, FAULT};
+use crate::plan::Plan;
+use crate::types::{BundlePlan, BundleRef};
 
 /// Whether a key beside `each_of` is a time, which counts for each that does not say otherwise.
 fn is_shared(entry: &Entry) -> bool {

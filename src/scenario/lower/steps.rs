@@ -1,12 +1,12 @@
 //! What operators and users do, and when.
 
 use super::Build;
-use crate::measure::definition::slug;
-use crate::scenario::diagnose::Mistake;
-use crate::scenario::document::{Entry, Table};
-use crate::scenario::language::STEP;
-use crate::scenario::step::StepPlan;
-use crate::scenario::types::StepRef;
+use crate::diagnose::Mistake;
+use crate::document::{Entry, Table};
+use crate::language::STEP;
+use crate::metrics::definition::slug;
+use crate::step::StepPlan;
+use crate::types::StepRef;
 
 impl Build<'_> {
     pub(super) fn steps(&mut self) {

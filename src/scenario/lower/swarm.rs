@@ -1,15 +1,15 @@
 //! `[swarm]`: families, budgets, and the time of healing.
 
 use super::Build;
-use crate::base::{Odds, SimTime};
-use crate::measure::definition::slug;
-use crate::scenario::diagnose::{Basis, Mistake, nearest};
-use crate::scenario::document::{Item, Table};
-use crate::scenario::expectation::{ExpectKind, Moment};
-use crate::scenario::language::FAULT;
-use crate::scenario::swarm::{FaultBudget, FaultFamily, SwarmPlan};
-use crate::scenario::types::FaultRef;
-use crate::scenario::values;
+use crate::diagnose::{Basis, Mistake, nearest};
+use crate::document::{Item, Table};
+use crate::expectation::{ExpectKind, Moment};
+use crate::language::FAULT;
+use crate::metrics::definition::slug;
+use crate::swarm::{FaultBudget, FaultFamily, SwarmPlan};
+use crate::types::FaultRef;
+use crate::values;
+use winstorm_base::{Odds, SimTime};
 
 const HALF: Odds = Odds { numerator: 1, denominator: 2 };
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };

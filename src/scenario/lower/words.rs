@@ -1,14 +1,14 @@
 //! Reads the words of a story, whichever protocol they belong to.
 
 use super::Build;
-use crate::protocols::words;
-use crate::scenario::document::{Entry, Table, Toml, write_value};
-use crate::scenario::word::{Of, Read, Word};
+use crate::document::{Entry, Table, Toml, write_value};
+use crate::word::{Of, Read, Word};
 
 impl Build<'_> {
     /// Reads the first word of this kind that a table has.
     pub(super) fn word<T>(&mut self, table: &Table, of: Of<T>) -> Option<T> {
-        let known = |entry: &Entry| words(of).find(|word| word.key.name == entry.key);
+        let known =
+            |entry: &Entry| self.plugins.keywords(of).find(|word| word.key.name == entry.key);
         let (entry, word) = table.entries.iter().find_map(|entry| Some((entry, known(entry)?)))?;
         if matches!(entry.node.value, Toml::Switch(false)) {
             let message = format!("`{} = false` says nothing", entry.key);

@@ -1,10 +1,10 @@
 //! What clients do all day, and what is measured beyond the standard measures.
 
 use super::Build;
-use crate::base::SimDuration;
-use crate::scenario::document::Item;
-use crate::scenario::values;
-use crate::scenario::workload::{ProbePlan, WorkloadPlan};
+use crate::document::Item;
+use crate::values;
+use crate::workload::{ProbePlan, WorkloadPlan};
+use winstorm_base::SimDuration;
 
 /// Points that a probe's line has at most: no chart shows more, and nobody is told if its end is missing.
 const PROBE_POINTS_MAX: u64 = 100_000;

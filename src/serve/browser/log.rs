@@ -1,9 +1,8 @@
 //! What a live browser says of itself.
 
-use crate::browser::world::{cause_in_words, log_entry, turn_in_words};
-use crate::browser::{BrowserObservation, ListKind};
-use crate::scenario::parameters::word_of;
 use tracing::{debug, info, warn};
+use winstorm_base::word_of;
+use winstorm_browser::{BrowserObservation, ListKind, cause_in_words, turn_in_words};
 
 pub(super) fn observed(observation: &BrowserObservation) {
     match *observation {
@@ -22,7 +21,7 @@ pub(super) fn observed(observation: &BrowserObservation) {
         }
         BrowserObservation::Event(event, about) => {
             let about = about.map_or(String::new(), |name| format!(" ({})", name.text()));
-            warn!("event {}: {}{about}", event as u16, log_entry(event).words);
+            warn!("event {}: {}{about}", event as u16, event.message());
         }
         BrowserObservation::Announced(name, _) => debug!("hears {} announce itself", name.text()),
         BrowserObservation::Sent(kind, _) => debug!("sends {}", word_of(kind)),

@@ -1,17 +1,17 @@
 //! What `winstorm serve browser` is started with, and the machines that come of it.
 
-use crate::base::{RestingStream, Streams};
-use crate::browser::{
-    BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
-};
-use crate::nameserver::NameHost;
-use crate::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
-use crate::serve::log::LogFormat;
-use crate::serve::settings::machine_name;
-use crate::wire::NameError;
+use crate::log::LogFormat;
+use crate::settings::machine_name;
 use clap::Args;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::{RestingStream, Streams};
+use winstorm_browser::{
+    BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
+};
+use winstorm_netbios::nameserver::NameHost;
+use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
+use winstorm_wire::NameError;
 
 /// The longest comment that every master takes (MS-BRWS 2.2.1).
 const COMMENT_MAX: usize = 42;

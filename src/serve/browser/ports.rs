@@ -1,16 +1,16 @@
 //! The sockets of a browser, and what NetBT does through them.
 
-use crate::base::Outbox;
-use crate::nameserver::{Effects, Scratch, Turned};
-use crate::nbt::{NameState, NbtOutput};
-use crate::serve::sockets;
-use crate::wins::{Observation, StoreOp, StreamId, WinsOutput};
-use crate::wire::Suffix;
-use crate::wire::name_calls::NameReply;
+use crate::sockets;
 use mio::net::UdpSocket;
 use mio::{Interest, Registry, Token};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use winstorm_base::Outbox;
+use winstorm_netbios::nameserver::{Effects, Scratch, Turned};
+use winstorm_netbios::nbt::{NameState, NbtOutput};
+use winstorm_netbios::wins::{Observation, StoreOp, StreamId, WinsOutput};
+use winstorm_wire::Suffix;
+use winstorm_wire::name_calls::NameReply;
 
 /// Datagrams that are read from a socket before anything else has its turn.
 const BATCH_MAX: usize = 256;

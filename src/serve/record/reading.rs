@@ -1,11 +1,11 @@
 //! A recording read again, entry by entry. Whatever its bytes are, an entry or an error comes out.
 
 use super::*;
-use crate::base::{ByteReader, Misread, WallTime};
-use crate::wins::StreamId;
 use std::io::Read;
 use std::net::SocketAddrV4;
 use std::ops::Range;
+use winstorm_base::{ByteReader, Misread, WallTime};
+use winstorm_netbios::wins::StreamId;
 
 /// One entry of a recording.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ impl Recording {
 
     /// Bytes of inputs not yet read.
     #[cfg(test)]
-    pub(in crate::serve) fn bytes_left(&self) -> usize {
+    pub(crate) fn bytes_left(&self) -> usize {
         self.bytes.len() - self.at
     }
 

@@ -2,19 +2,20 @@
 
 use super::SurveyOrder;
 use super::findings::SurveyedHost;
-use crate::net::Prefix;
-use crate::serve::ask::duration;
-use crate::serve::clock::{RealClock, time_of_day};
-use crate::wire::browse::{BrowseFrame, name_of, peek_frame};
-use crate::wire::datagram::{
-    self, DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
-};
-use crate::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
-use crate::wire::name_service::{self, NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
-use crate::wire::{NetbiosName, Suffix};
+use crate::ask::duration;
+use crate::clock::{RealClock, time_of_day};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
+use winstorm_base::Prefix;
+use winstorm_browser::wire::browse::{BrowseFrame, name_of, peek_frame};
+use winstorm_browser::wire::datagram;
+use winstorm_browser::wire::datagram::{
+    DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
+};
+use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
+use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
+use winstorm_wire::{NetbiosName, Suffix, name_service};
 
 /// Who it says it is.
 pub(super) const ASKER: NetbiosName = NetbiosName::from_bytes(*b"WINSTORM       \0");

@@ -3,20 +3,20 @@
 use super::SurveyOrder;
 use super::asking::ASKER;
 use super::findings::{HeldLists, SurveyedHost};
-use crate::base::{Outbox, SimDuration};
-use crate::browser::fetch::{
-    FetchFailure, FetchOrder, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
-    SessionOutput, SessionProfile,
-};
-use crate::serve::ask::duration;
-use crate::serve::clock::RealClock;
-use crate::serve::streams::StreamTable;
-use crate::wins::StreamId;
-use crate::wire::Suffix;
-use crate::wire::browse::ServerType;
+use crate::ask::duration;
+use crate::clock::RealClock;
+use crate::streams::StreamTable;
 use mio::{Events, Poll};
 use std::io;
 use std::net::Ipv4Addr;
+use winstorm_base::{Outbox, SimDuration};
+use winstorm_browser::fetch::{
+    FetchFailure, FetchOrder, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
+    SessionOutput, SessionProfile,
+};
+use winstorm_browser::wire::browse::ServerType;
+use winstorm_netbios::wins::StreamId;
+use winstorm_wire::Suffix;
 
 /// A fetch may take as long as so many rounds of questions.
 const FETCH_ROUNDS: u64 = 20;

@@ -1,13 +1,13 @@
 //! What the answers of a network come to: who is master, who is in which list, and what is wrong.
 
-use crate::browser::fetch::{FetchFailure, FetchedList};
-use crate::net::Prefix;
-use crate::wire::browse::{ServerType, name_of};
-use crate::wire::name_service::NodeStatusName;
-use crate::wire::{CodePage, NetbiosName, Suffix};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::Prefix;
+use winstorm_browser::fetch::{FetchFailure, FetchedList};
+use winstorm_browser::wire::browse::{ServerType, name_of};
+use winstorm_wire::name_service::NodeStatusName;
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// A workgroup or domain of which some host has answered.
 #[derive(Clone, Debug, Serialize)]

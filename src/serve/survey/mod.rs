@@ -13,12 +13,11 @@ pub use findings::{SurveyedBrowser, SurveyedServer, Workgroup};
 
 use super::ask::AskError;
 use super::interfaces::own_subnets;
-use crate::base::SimDuration;
-use crate::net::Prefix;
-use crate::wire::{NetbiosName, ScopeId};
 use asking::Canvass;
 use std::io;
 use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The largest subnet of which each address is asked, as bits of its prefix: 1,022 addresses.
 const SWEEP_BITS_MIN: u8 = 22;

@@ -5,8 +5,8 @@
 //! every call through them fails, whoever holds the disk now.
 
 use super::{Disk, DiskChange, DiskFile, DiskState};
-use crate::base::{SimDuration, SimTime};
 use std::io;
+use winstorm_base::{SimDuration, SimTime};
 
 /// A node's right to a shared disk. Clones share it.
 #[derive(Clone, Debug)]
@@ -96,7 +96,7 @@ impl Drive<'_> {
 /// For the shared bus.
 impl Disk {
     /// A new lease.
-    pub(in crate::sim) fn lease(&self) -> DiskLease {
+    pub(crate) fn lease(&self) -> DiskLease {
         let mut state = self.state();
         state.leases.1 += 1;
         let number = state.leases.1;
@@ -106,30 +106,30 @@ impl Disk {
 
     /// Ends every lease. What programs wrote and never handed to the device is gone: returns how many bytes
     /// that were.
-    pub(in crate::sim) fn end_leases(&self) -> usize {
+    pub(crate) fn end_leases(&self) -> usize {
         let mut state = self.state();
         state.leases.0.clear();
         state.drop_unsubmitted()
     }
 
     /// Calls under leases fail from now on (or no longer): the bus does not answer.
-    pub(in crate::sim) fn set_unreachable(&self, unreachable: bool) {
+    pub(crate) fn set_unreachable(&self, unreachable: bool) {
         self.state().unreachable = unreachable;
     }
 
     /// The device begins nothing before `until`: its bus is being reset.
-    pub(in crate::sim) fn stall(&self, until: SimTime) {
+    pub(crate) fn stall(&self, until: SimTime) {
         let mut state = self.state();
         state.busy_until = state.busy_until.max(until);
     }
 
     /// When the device will have done everything it was given.
-    pub(in crate::sim) fn busy_until(&self) -> SimTime {
+    pub(crate) fn busy_until(&self) -> SimTime {
         self.state().busy_until
     }
 
     /// The device is busy for so long from `now`, or from when it is done. Returns until when.
-    pub(in crate::sim) fn occupy(&self, now: SimTime, time: SimDuration) -> SimTime {
+    pub(crate) fn occupy(&self, now: SimTime, time: SimDuration) -> SimTime {
         let mut state = self.state();
         state.busy_until = state.busy_until.max(now) + time * state.slow_factor;
         state.busy_until
@@ -146,19 +146,19 @@ impl Disk {
     }
 
     /// The length of a file, zero if there is none.
-    pub(in crate::sim) fn len_of(&self, name: &str) -> u64 {
+    pub(crate) fn len_of(&self, name: &str) -> u64 {
         let state = self.state();
         state.names.get(name).map_or(0, |&file| state.files[file].len)
     }
 
     /// Whether the files may grow by so much.
-    pub(in crate::sim) fn has_room(&self, bytes: u64) -> bool {
+    pub(crate) fn has_room(&self, bytes: u64) -> bool {
         self.state().has_room(bytes)
     }
 
     /// The bytes as they lie on the platter and in its queue, without the cost of reading; empty if there is
     /// no such file.
-    pub(in crate::sim) fn look(&self, name: &str) -> Vec<u8> {
+    pub(crate) fn look(&self, name: &str) -> Vec<u8> {
         let state = self.state();
         let Some(&file) = state.names.get(name) else { return Vec::new() };
         let mut bytes = vec![0; state.files[file].len as usize];
@@ -168,7 +168,7 @@ impl Disk {
 
     /// Bytes that come to lie on the platter at once, past every queue and journal: a write that nobody
     /// expected.
-    pub(in crate::sim) fn strike(&self, name: &str, offset: u64, bytes: &[u8]) {
+    pub(crate) fn strike(&self, name: &str, offset: u64, bytes: &[u8]) {
         let mut state = self.state();
         let file = state.file(name);
         let image = &mut state.files[file];
@@ -180,7 +180,7 @@ impl Disk {
     }
 
     /// The bytes every file together may reach.
-    pub(in crate::sim) fn capacity(&self) -> u64 {
+    pub(crate) fn capacity(&self) -> u64 {
         self.state().params.capacity
     }
 }

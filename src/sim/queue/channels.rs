@@ -7,7 +7,7 @@
 //! further it is refused.
 
 use super::fifo::EventFifo;
-use crate::base::{ChannelId, Event, SimDuration, prefetch};
+use winstorm_base::{ChannelId, Event, SimDuration, prefetch};
 
 /// How far behind the head of a channel events are announced as upcoming: long enough for memory.
 const AHEAD: usize = 16;

@@ -4,8 +4,8 @@
 //! backwards: order is of no matter, a bag is sorted when its time has come. Growing by an eighth keeps the
 //! free room small; nothing is given back before the end.
 
-use crate::base::{ActorId, Event, EventId, SimTime, prefetch, reserve_in_large_pages};
 use std::ops::Range;
+use winstorm_base::{ActorId, Event, EventId, SimTime, prefetch, reserve_in_large_pages};
 
 /// Events in a chunk. Sixteen of 24 bytes are exactly six cache lines.
 const CHUNK: usize = 16;

@@ -5,7 +5,7 @@
 //! vectors, which stalls.
 
 use super::chunks::EMPTY;
-use crate::base::{Event, reserve_in_large_pages};
+use winstorm_base::{Event, reserve_in_large_pages};
 
 /// Events, first in, first out. Room is never given back.
 #[derive(Debug)]

@@ -18,10 +18,10 @@ use super::ring::{BUCKETS, Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
 use super::sort::KeySorter;
 use super::wheel::{TimerWheel, Was};
 use super::{Queue, QueueMemory};
-use crate::base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::ops::Range;
+use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
 /// Fewest events wanted in a bucket: enough to sort in bulk and to know what comes soon.
 const WANTED_MIN: u64 = 64;

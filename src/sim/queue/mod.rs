@@ -16,9 +16,9 @@ mod wheel;
 pub use merged::{Merged, Tuning};
 pub use reference::Reference;
 
-use crate::base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
+use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
-/// Bytes and counts of a store, see [`crate::sim::kernel::Engine::memory`].
+/// Bytes and counts of a store, see [`crate::kernel::Engine::memory`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct QueueMemory {
     /// Events pending that are no timers: scheduled freely or through channels.

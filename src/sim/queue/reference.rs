@@ -1,8 +1,8 @@
 //! The obviously right store: one ordered map. Slow, and the judge of all others.
 
 use super::{Queue, QueueMemory};
-use crate::base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 use std::collections::BTreeMap;
+use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
 /// A `BTreeMap` from `(time, id)` to what happens.
 #[derive(Default, Debug)]

@@ -1,10 +1,10 @@
 //! The merged store against the reference, and the cases in which self-tuning stores die.
 
 use super::{Merged, Queue, Reference};
-use crate::base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
-use crate::sim::kernel::{Actors, Engine};
-use crate::sim::trace::{Dispatched, Observer};
+use crate::kernel::{Actors, Engine};
+use crate::trace::{Dispatched, Observer};
 use proptest::prelude::*;
+use winstorm_base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
 
 /// A world of arbitrary behaviour: each dispatch schedules, arms, cancels and folds at random.
 struct Chaos {
@@ -354,7 +354,7 @@ fn a_cause_can_be_named_and_a_difference_found() {
         let actors = [kernel.add_actor(), kernel.add_actor()];
         kernel.set_lane(actors[0]);
         kernel.schedule(SimTime(5), actors[1], 0);
-        let mut recording = crate::sim::trace::RunTrace::default();
+        let mut recording = crate::trace::RunTrace::default();
         let mut law = Law(|event: &Event, kernel: &mut Engine<Merged>| {
             let delay = if event.time.0 == 305 { change } else { 100 };
             kernel.schedule(event.time + SimDuration(delay), actors[0], event.payload + 1);

@@ -6,7 +6,7 @@
 
 use super::chunks::NONE;
 use super::ring::{BUCKETS, RingPlace, Rings, STRANDS, Strands};
-use crate::base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve_in_large_pages};
+use winstorm_base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve_in_large_pages};
 
 const IDLE: u32 = u32::MAX;
 const IN_RUN: u32 = u32::MAX - 1;

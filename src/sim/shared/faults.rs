@@ -4,8 +4,8 @@ use super::volume::{Harm, Volume};
 use super::{
     Initiator, ScsiError, SharedBus, SharedDisk, SharedDiskSpec, Signature, SignatureTaken,
 };
-use crate::base::{SimTime, Stream};
-use crate::sim::disk::{DiskLoss, SECTOR_BYTES};
+use crate::disk::{DiskLoss, SECTOR_BYTES};
+use winstorm_base::{SimTime, Stream};
 
 /// A fault of the bus, and its end.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,7 +2,7 @@
 //!
 //! Files are named by their whole path, compared byte by byte. A file without bytes does not exist. Programs
 //! of the node read what they wrote at once; what an answer promises to be on the platter is there at the
-//! answer's time, and until then falls under the rules of [`Disk`](crate::sim::disk::Disk) if the node dies.
+//! answer's time, and until then falls under the rules of [`Disk`](crate::disk::Disk) if the node dies.
 //!
 //! | call | a crash leaves |
 //! | --- | --- |
@@ -19,10 +19,10 @@ use super::{
     BusAnswer, BusHappening, CACHE_BYTES_MAX, FileError, Flush, Initiator, MountPhase, ScsiError,
     SharedBus, Signature, Violation,
 };
-use crate::base::SimTime;
-use crate::sim::disk::{Disk, DiskLease};
+use crate::disk::{Disk, DiskLease};
 use redb::StorageBackend;
 use std::io;
+use winstorm_base::SimTime;
 
 /// How bytes come to lie in a file.
 enum FileChange<'a> {

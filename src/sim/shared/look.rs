@@ -1,8 +1,8 @@
 //! A bus as plain data that can be compared: for tests, and for those who show it.
 
 use super::{Initiator, MountPhase, NodeLife, SharedBus, Signature};
-use crate::base::{SimTime, hash_bytes};
 use std::collections::BTreeMap;
+use winstorm_base::{SimTime, hash_bytes};
 
 /// A bus at a time.
 #[derive(Clone, PartialEq, Eq, Debug)]

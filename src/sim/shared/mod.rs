@@ -44,8 +44,8 @@ pub use types::{
 };
 
 use super::disk::{Disk, DiskParams};
-use crate::base::{SimTime, earliest};
 use volume::{Mount, Volume};
+use winstorm_base::{SimTime, earliest};
 
 /// A bus, its nodes and its disks.
 #[derive(Debug)]

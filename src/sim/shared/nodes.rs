@@ -8,8 +8,9 @@
 //! | pause | stays, not renewed | as it was | waits in the cache |
 
 use super::{BootReport, Initiator, NodeLife, ResetScope, SharedBus, Signature};
-use crate::base::{SimTime, Stream};
-use crate::sim::{Death, disk::DiskLossReport};
+use crate::Death;
+use crate::disk::DiskLossReport;
+use winstorm_base::{SimTime, Stream};
 
 impl SharedBus {
     /// The node starts: power on, system up, nothing mounted. Nothing if it runs.

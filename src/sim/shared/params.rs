@@ -1,6 +1,6 @@
 //! What a shared bus costs, and which documented faults it has.
 
-use crate::base::SimDuration;
+use winstorm_base::SimDuration;
 
 /// Bytes a node keeps unwritten per disk before it writes them at once. The cache manager's own limit depends
 /// on memory; this one keeps a run's memory bounded.

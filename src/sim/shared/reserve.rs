@@ -7,7 +7,7 @@
 use super::{
     BusAnswer, BusHappening, Initiator, NodeLife, ResetScope, ScsiError, SharedBus, Signature,
 };
-use crate::base::SimTime;
+use winstorm_base::SimTime;
 
 impl SharedBus {
     /// Takes or renews a reservation. A refusal also ends the node's use of the volume: see [`FileError`].

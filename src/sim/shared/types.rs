@@ -1,7 +1,7 @@
 //! What callers of the shared bus say and are told.
 
-use crate::base::SimTime;
 use std::fmt;
+use winstorm_base::SimTime;
 
 /// A node on the bus, by the order in which it was attached.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

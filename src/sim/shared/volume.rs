@@ -15,9 +15,9 @@ use super::{
     BusAnswer, BusHappening, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
     MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
-use crate::base::SimTime;
-use crate::sim::disk::SECTOR_BYTES;
+use crate::disk::SECTOR_BYTES;
 use std::collections::BTreeMap;
+use winstorm_base::SimTime;
 
 /// What is written on the platter about the file system.
 #[derive(Debug)]

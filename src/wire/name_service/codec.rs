@@ -4,8 +4,8 @@
 //! which of the four are there; a count above one is refused.
 
 use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
-use crate::base::{ByteReader, Misread};
-use crate::wire::name::{NetbiosName, ScopeId, first_level};
+use crate::name::{NetbiosName, ScopeId, first_level};
+use winstorm_base::{ByteReader, Misread};
 
 /// Bytes of the header.
 pub(super) const HEADER_LEN: usize = 12;
@@ -35,7 +35,7 @@ pub fn peek_is_of_member(bytes: &[u8]) -> bool {
     has_claim && NbFlags(u16::from_be_bytes([f0, f1])).is_group()
 }
 
-#[cfg(test)]
+#[cfg(feature = "count-decodes")]
 thread_local! {
     /// How many packets this thread has decoded.
     pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
@@ -45,7 +45,7 @@ impl<'a> NamePacket<'a> {
     /// Reads a packet. Bytes after the last record are kept in `trailing`.
     #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
-        #[cfg(test)]
+        #[cfg(feature = "count-decodes")]
         DECODED.set(DECODED.get() + 1);
         let mut reader = ByteReader::<DecodeError>::new(bytes);
         let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);
@@ -54,16 +54,16 @@ impl<'a> NamePacket<'a> {
             return Err(DecodeError::Counts(count(0), count(1), count(2), count(3)));
         }
         if flags.is_response() && flags.rcode() != Rcode::Ok && counts == 0 {
-            return Ok(reader.refusal(id, flags));
+            return Ok(read_refusal(reader, id, flags));
         }
         Ok(NamePacket {
             id,
             flags,
-            question: if count(0) == 1 { Some(reader.question()?) } else { None },
-            answer: if count(1) == 1 { Some(reader.record()?) } else { None },
+            question: if count(0) == 1 { Some(read_question(&mut reader)?) } else { None },
+            answer: if count(1) == 1 { Some(read_record(&mut reader)?) } else { None },
             answer_is_counted: count(1) == 1,
-            authority: if count(2) == 1 { Some(reader.record()?) } else { None },
-            additional: if count(3) == 1 { Some(reader.record()?) } else { None },
+            authority: if count(2) == 1 { Some(read_record(&mut reader)?) } else { None },
+            additional: if count(3) == 1 { Some(read_record(&mut reader)?) } else { None },
             trailing: reader.rest(),
         })
     }
@@ -125,47 +125,54 @@ impl Misread for DecodeError {
     }
 }
 
-impl<'a> ByteReader<'a, DecodeError> {
-    /// A refusal without counted records: one may follow all the same.
-    #[cold]
-    fn refusal(mut self, id: u16, flags: Flags) -> NamePacket<'a> {
-        let behind_header = self.ahead();
-        let answer = self.record().ok();
-        let trailing = if answer.is_some() { self.ahead() } else { behind_header };
-        NamePacket {
-            id,
-            flags,
-            question: None,
-            answer,
-            answer_is_counted: false,
-            authority: None,
-            additional: None,
-            trailing,
-        }
+/// A refusal without counted records: one may follow all the same.
+#[cold]
+fn read_refusal<'a>(
+    mut reader: ByteReader<'a, DecodeError>,
+    id: u16,
+    flags: Flags,
+) -> NamePacket<'a> {
+    let behind_header = reader.ahead();
+    let answer = read_record(&mut reader).ok();
+    let trailing = if answer.is_some() { reader.ahead() } else { behind_header };
+    NamePacket {
+        id,
+        flags,
+        question: None,
+        answer,
+        answer_is_counted: false,
+        authority: None,
+        additional: None,
+        trailing,
     }
+}
 
-    #[inline(always)]
-    fn name(&mut self) -> Result<(NetbiosName, ScopeId), DecodeError> {
-        match first_level::decode(self.ahead()) {
-            Ok((name, scope, len)) => self.take(len).map(|_| (name, scope)),
-            Err(first_level::Flaw::Short) => Err(DecodeError::Truncated(self.at() + self.left())),
-            Err(first_level::Flaw::Bad) => Err(DecodeError::BadName(self.at())),
-            Err(first_level::Flaw::Pointer) => Err(DecodeError::BadPointer(self.at())),
-        }
+#[inline(always)]
+fn read_name(
+    reader: &mut ByteReader<'_, DecodeError>,
+) -> Result<(NetbiosName, ScopeId), DecodeError> {
+    match first_level::decode(reader.ahead()) {
+        Ok((name, scope, len)) => reader.take(len).map(|_| (name, scope)),
+        Err(first_level::Flaw::Short) => Err(DecodeError::Truncated(reader.at() + reader.left())),
+        Err(first_level::Flaw::Bad) => Err(DecodeError::BadName(reader.at())),
+        Err(first_level::Flaw::Pointer) => Err(DecodeError::BadPointer(reader.at())),
     }
+}
 
-    #[inline(always)]
-    fn question(&mut self) -> Result<Question, DecodeError> {
-        let (name, scope) = self.name()?;
-        Ok(Question { name, scope, rr_type: self.u16()?, class: self.u16()? })
-    }
+#[inline(always)]
+fn read_question(reader: &mut ByteReader<'_, DecodeError>) -> Result<Question, DecodeError> {
+    let (name, scope) = read_name(reader)?;
+    Ok(Question { name, scope, rr_type: reader.u16()?, class: reader.u16()? })
+}
 
-    /// A record's name is given in full, or as the pointer to a first name that stands before it.
-    #[inline(always)]
-    fn record(&mut self) -> Result<ResourceRecord<'a>, DecodeError> {
-        let points = self.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && self.at() > HEADER_LEN;
-        let name = if points { self.take(2).map(|_| None)? } else { Some(self.name()?) };
-        let (rr_type, class, ttl, length) = (self.u16()?, self.u16()?, self.u32()?, self.u16()?);
-        Ok(ResourceRecord { name, rr_type, class, ttl, rdata: self.take(usize::from(length))? })
-    }
+/// A record's name is given in full, or as the pointer to a first name that stands before it.
+#[inline(always)]
+fn read_record<'a>(
+    reader: &mut ByteReader<'a, DecodeError>,
+) -> Result<ResourceRecord<'a>, DecodeError> {
+    let points = reader.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && reader.at() > HEADER_LEN;
+    let name = if points { reader.take(2).map(|_| None)? } else { Some(read_name(reader)?) };
+    let (rr_type, class, ttl, length) =
+        (reader.u16()?, reader.u16()?, reader.u32()?, reader.u16()?);
+    Ok(ResourceRecord { name, rr_type, class, ttl, rdata: reader.take(usize::from(length))? })
 }

@@ -8,7 +8,7 @@ use super::{
     CLASS_IN, ENTRIES_MAX, Flags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode,
     Question, Rcode, TYPE_A, TYPE_NB, TYPE_NBSTAT, TYPE_NS, TYPE_NULL,
 };
-use crate::wire::name::{NetbiosName, ScopeId, first_level};
+use crate::name::{NetbiosName, ScopeId, first_level};
 use std::net::Ipv4Addr;
 
 /// What a registration, refresh or release says.

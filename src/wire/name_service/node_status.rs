@@ -1,7 +1,7 @@
 //! The data of a node status response (RFC 1002 4.2.18): a count, names of 18 bytes, statistics.
 
 use super::NodeType;
-use crate::wire::name::NetbiosName;
+use crate::name::NetbiosName;
 
 /// NAME_FLAGS of a node's name table. Every bit is kept.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]

@@ -3,10 +3,10 @@
 use crate::lab;
 use std::cell::RefCell;
 use std::rc::Rc;
-use winstorm::explore::{self, RunOptions};
-use winstorm::net::{Capture, Frame};
-use winstorm::wire::browse::{BrowseFrame, FrameKind, peek_frame};
-use winstorm::wire::{datagram, session};
+use winstorm_browser::wire::browse::{BrowseFrame, FrameKind, peek_frame};
+use winstorm_browser::wire::{datagram, session};
+use winstorm_explore::RunOptions;
+use winstorm_sim::net::{Capture, Frame};
 
 /// A scenario in the making: subnets a, b and c at one router, and one domain.
 #[derive(Clone)]
@@ -53,7 +53,7 @@ impl Setting {
 
     /// Seconds below `most` that depend on the seed and on `what`.
     pub fn some(&self, what: &str, most: f64) -> f64 {
-        winstorm::base::Streams::new(self.seed).stream(what).below((most * 1e3) as u64) as f64 / 1e3
+        winstorm_base::Streams::new(self.seed).stream(what).below((most * 1e3) as u64) as f64 / 1e3
     }
 
     /// Host `hN`, on subnet a below 10, on b below 20, else on c. `keys` are further lines of its table.
@@ -87,7 +87,7 @@ impl Setting {
         let capture: Box<dyn Capture> = Box::new(Tap(packets.clone()));
         let options =
             RunOptions { seed: Some(self.seed), capture: Some(capture), ..RunOptions::default() };
-        let series = explore::run("laboratory", &plan, options).expect("a world").series;
+        let series = winstorm_explore::run("laboratory", &plan, options).expect("a world").series;
         Recording {
             packets: packets.take(),
             lists: series.into_iter().map(|line| (line.chart, line.points)).collect(),

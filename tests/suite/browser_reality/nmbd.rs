@@ -3,10 +3,10 @@
 use super::Real::*;
 use super::laboratory::{Recording, Setting, bursts, nth};
 use super::{ELECTION, Figures, IDLE};
-use winstorm::wire::Suffix;
-use winstorm::wire::browse::BrowseFrame;
-use winstorm::wire::browse::FrameKind::*;
-use winstorm::wire::name_service::{self, Opcode, peek, peek_name};
+use winstorm_browser::wire::browse::BrowseFrame;
+use winstorm_browser::wire::browse::FrameKind::*;
+use winstorm_wire::name_service::{Opcode, peek, peek_name};
+use winstorm_wire::{Suffix, name_service};
 
 pub const LABORATORIES: &[fn(u64, &mut Figures)] =
     &[master_goes, equals, member, criteria, far_subnet, preferred_masters, ageing, alone];

@@ -3,7 +3,7 @@
 use super::Real::*;
 use super::laboratory::{Setting, nth};
 use super::{ELECTION, Figures, IDLE};
-use winstorm::wire::browse::FrameKind::*;
+use winstorm_browser::wire::browse::FrameKind::*;
 
 pub const LABORATORIES: &[fn(u64, &mut Figures)] =
     &[periods, elections, gaps, on_a_subnet, in_a_domain];

@@ -1,14 +1,15 @@
 //! Port 138: the three decoders, and the datagram service.
 
 use super::Features;
-use crate::wire_golden::browser::{self as golden, FRAME_AT};
+use crate::wire_golden::browser as golden;
+use crate::wire_golden::browser::FRAME_AT;
 use std::net::Ipv4Addr;
-use winstorm::base::{Machine, Now, Outbox, SimTime, WallTime};
-use winstorm::browser::datagram::*;
-use winstorm::wire::browse::{BrowseFrame, peek_frame};
-use winstorm::wire::datagram::{DatagramBody, DatagramPacket};
-use winstorm::wire::mailslot::{BROWSE, LANMAN, MailslotStyle, MailslotWrite};
-use winstorm::wire::{NetbiosName, ScopeId};
+use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_browser::datagram::*;
+use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
+use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
+use winstorm_browser::wire::mailslot::{BROWSE, LANMAN, MailslotStyle, MailslotWrite};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 

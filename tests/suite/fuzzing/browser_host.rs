@@ -4,16 +4,14 @@ use super::Features;
 use super::browser::written;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm::base::{
-    Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Streams, WallTime,
-};
-use winstorm::browser::fetch::*;
-use winstorm::browser::*;
-use winstorm::wire::Suffix;
-use winstorm::wire::browse::{ServerType, name_of, peek_frame};
-use winstorm::wire::datagram::{DatagramBody, DatagramPacket};
-use winstorm::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
-use winstorm::wire::name_calls::{NameCall, NameReply};
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Streams, WallTime};
+use winstorm_browser::fetch::*;
+use winstorm_browser::wire::browse::{ServerType, name_of, peek_frame};
+use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
+use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
+use winstorm_browser::*;
+use winstorm_wire::Suffix;
+use winstorm_wire::name_calls::{NameCall, NameReply};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 /// Deadlines within a minute, beyond which a machine is taken to spin.
@@ -26,7 +24,7 @@ struct Lonely(BrowserHost, Now);
 
 /// Any change of the bytes chooses anew.
 fn choice(data: &[u8]) -> usize {
-    winstorm::base::hash_bytes(data) as usize
+    winstorm_base::hash_bytes(data) as usize
 }
 
 impl Lonely {
@@ -99,7 +97,7 @@ pub fn host(data: &[u8], features: &mut Features) {
     host.wait((choice / 10 % 60) as u64, features);
     let write = written(|out| MailslotWrite::new(MailslotStyle::Plain, BROWSE, data).encode(out));
     let groups = [0x00, 0x1B, 0x1D, 0x1E].map(|suffix| domain.with_suffix(Suffix(suffix)));
-    for to in groups.into_iter().chain([own, winstorm::wire::NetbiosName::MSBROWSE]) {
+    for to in groups.into_iter().chain([own, winstorm_wire::NetbiosName::MSBROWSE]) {
         let mut packet = DatagramPacket::decode(&ENVELOPE).expect("a golden packet");
         let DatagramBody::Whole { section, .. } = &mut packet.body else { unreachable!() };
         (section.to.0, section.data) = (to, &write);

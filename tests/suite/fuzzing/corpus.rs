@@ -4,11 +4,11 @@ use super::server::{OPERATIONS, Op, push_step};
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::Path;
-use winstorm::base::{Streams, WallTime};
-use winstorm::wins::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
-use winstorm::wire::ScopeId;
-use winstorm::wire::discovery::Announcement;
-use winstorm::wire::name_service::NodeType;
+use winstorm_base::{Streams, WallTime};
+use winstorm_netbios::wins::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use winstorm_netbios::wire::discovery::Announcement;
+use winstorm_wire::ScopeId;
+use winstorm_wire::name_service::NodeType;
 
 /// The golden bytes of the files whose names begin, or do not begin, with `winsrepl`.
 fn golden(replication: bool) -> Vec<Vec<u8>> {

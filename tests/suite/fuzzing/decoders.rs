@@ -1,11 +1,12 @@
 //! Decoders: whatever the bytes, a value or an error, and what decodes encodes to the same bytes.
 
 use super::Features;
-use winstorm::wins::{MEMBERS_MAX, NameRecord, parse_lmhosts};
-use winstorm::wire::cluster::{self, Wire};
-use winstorm::wire::discovery::{ADDRESSES_MAX, Announcement};
-use winstorm::wire::name_service::{NamePacket, peek};
-use winstorm::wire::replication::{FrameReader, Message, PACKET_LEN_MAX};
+use winstorm_cluster::wire as cluster;
+use winstorm_cluster::wire::Wire;
+use winstorm_netbios::wins::{MEMBERS_MAX, NameRecord, parse_lmhosts};
+use winstorm_netbios::wire::discovery::{ADDRESSES_MAX, Announcement};
+use winstorm_netbios::wire::replication::{FrameReader, Message, PACKET_LEN_MAX};
+use winstorm_wire::name_service::{NamePacket, peek};
 
 /// A datagram of the name service.
 pub fn name_service(data: &[u8], features: &mut Features) {

@@ -3,8 +3,8 @@
 use super::Features;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm::base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
-use winstorm::dhcp::*;
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
+use winstorm_dhcp::*;
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);

@@ -2,9 +2,9 @@
 
 use super::Features;
 use crate::formats::{samples, tdb};
-use winstorm::base::hash_bytes;
-use winstorm::import::formats::read;
-use winstorm::wire::is_a_host;
+use winstorm_base::hash_bytes;
+use winstorm_import::formats::read;
+use winstorm_wire::is_a_host;
 
 pub fn export(bytes: &[u8], features: &mut Features) {
     let export = match read("file", bytes) {

@@ -1,7 +1,7 @@
 //! Mutations of inputs: bytes flipped, cut, spliced, repeated, lengths that lie, words of the protocols.
 
 use super::server::steps;
-use winstorm::base::Stream;
+use winstorm_base::Stream;
 
 /// Longest input: a few dozen datagrams, or one long message.
 const LEN_MAX: usize = 8 * 1024;

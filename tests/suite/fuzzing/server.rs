@@ -12,20 +12,20 @@
 use super::{Features, shape_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
-use winstorm::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
-use winstorm::wins::{
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_netbios::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
+use winstorm_netbios::wins::{
     LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState,
     StaticMapping, StaticType, StoreOp, StreamId, VersionId, WinsConfig, WinsInput, WinsOutput,
     WinsProfile, WinsServer, WinsVersion,
 };
-use winstorm::wire::name_service::compose::{self, Claim, Responder};
-use winstorm::wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Rcode};
-use winstorm::wire::replication::{
+use winstorm_netbios::wire::replication::{
     FrameReader, Message, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
     ReplicaState, ReplicationBody, Start, VERSION_MINOR_W2K,
 };
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::name_service::compose::{Claim, Responder};
+use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Rcode, compose};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const PARTNERS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 2), Ipv4Addr::new(10, 0, 0, 3)];
@@ -554,7 +554,7 @@ impl Rig {
             }
             (5, _) => Message::notification(
                 line.handle,
-                winstorm::wire::replication::Notification {
+                winstorm_netbios::wire::replication::Notification {
                     propagate: byte(1) & 1 != 0,
                     persistent: byte(1) & 2 != 0,
                     owners: owners(payload),
@@ -562,7 +562,9 @@ impl Rig {
                 },
             ),
             (6, _) => Message::records_response(line.handle, replicas(1, payload)),
-            _ => Message::stop(line.handle, winstorm::wire::replication::StopReason::Normal),
+            _ => {
+                Message::stop(line.handle, winstorm_netbios::wire::replication::StopReason::Normal)
+            }
         };
         let mut bytes = Vec::new();
         message.encode(&mut bytes);

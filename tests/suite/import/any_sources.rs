@@ -9,13 +9,12 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 use std::net::Ipv4Addr;
-use winstorm::base::SimDuration;
-use winstorm::import::facts::*;
-use winstorm::net::Prefix;
-use winstorm::scenario::load;
-use winstorm::wins::{NameKind, RecordState};
-use winstorm::wire::name_service::NodeType;
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_base::{Prefix, SimDuration};
+use winstorm_import::facts::*;
+use winstorm_netbios::wins::{NameKind, RecordState};
+use winstorm_scenario::load;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 const NAMES: &str = "PC1|PC2|PC03|pc1|CORP|CORE|HOSTS|HOST-1|WINS-1|007|A B|A.B|{n}|{1..2}|*|*X|\"#'\\|10.0.0.2||NET-10";
@@ -182,7 +181,8 @@ fn export() -> impl Strategy<Value = Export> {
 
 fn holds_its_records(export: &Export) -> Result<(), String> {
     let text = scenario(std::slice::from_ref(export));
-    load("imported", &text, &[], &|_| Err(String::new())).map_err(|it| format!("{it}\n{text}"))?;
+    load(&winstorm::plugins(), "imported", &text, &[], &|_| Err(String::new()))
+        .map_err(|it| format!("{it}\n{text}"))?;
     let marked = flowing(text.split_once("---- Records that differ").map_or("", |it| it.1));
     let is_marked = |name: &str| marked.contains(&format!(" {} ", flowing(name)));
     let mut held = databases(&text).remove(&SERVER).ok_or(format!("no server\n{text}"))?;

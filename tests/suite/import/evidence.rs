@@ -3,7 +3,7 @@
 use super::{captured, file, office, says, scenario, with_plan};
 use crate::loopback_support::{Folder, expect_exit};
 use crate::made_up::{MadeUp, WINS};
-use winstorm::import::facts::Export;
+use winstorm_import::facts::Export;
 
 fn cut_off(text: &str, plan: &str) -> u64 {
     with_plan(text, plan).impact.expect("an impact").cut_off

@@ -1,7 +1,7 @@
 //! The words with which a template says what real machines are like.
 
 use crate::lab;
-use winstorm::scenario::load;
+use winstorm_scenario::load;
 
 const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\n[host.'pc{1..2,7}']\non = 'lan'\n";
 const LOOKUPS: &str = "[workload.w.lookups]\nhosts = 'pc1'\nevery = '1min'\nin_turn = true\n";
@@ -15,7 +15,14 @@ fn what_does_not_fit_is_refused() {
         ("nbt.suffixes = ['2']", "`2` is no suffix"),
         (&format!("{LOOKUPS}names = ['pc2']"), "at a fixed pace only"),
     ] {
-        let said = load("t", &format!("{THREE}{keys}"), &[], &|_| Err(String::new()))
+        let said =
+            load(
+                &winstorm::plugins(),
+                "t",
+                &format!("{THREE}{keys}"),
+                &[],
+                &|_| Err(String::new()),
+            )
             .err()
             .map(|it| it.to_string());
         assert!(said.as_ref().is_some_and(|it| it.contains(message)), "{keys}: {said:?}");

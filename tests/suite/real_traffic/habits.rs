@@ -3,15 +3,16 @@
 //! A sender is known by the versions in its own announcements; one that makes none is not counted.
 
 use std::collections::BTreeMap;
-use winstorm::base::WallTime;
-use winstorm::traffic::{Captured, Duplicates};
-use winstorm::wire::browse::{
+use winstorm_base::WallTime;
+use winstorm_browser::wire::browse::{
     BROWSER_VERSION_95, BrowseFrame, ServerAnnouncement, ServerType, peek_frame,
 };
-use winstorm::wire::datagram::peek_destination;
-use winstorm::wire::mailslot::MailslotWrite;
-use winstorm::wire::name_service::{self, NamePacket, Opcode};
-use winstorm::wire::{NetbiosName, Suffix, datagram};
+use winstorm_browser::wire::datagram;
+use winstorm_browser::wire::datagram::peek_destination;
+use winstorm_browser::wire::mailslot::MailslotWrite;
+use winstorm_import::traffic::Duplicates;
+use winstorm_wire::name_service::{NamePacket, Opcode};
+use winstorm_wire::{Captured, NetbiosName, Suffix, name_service};
 
 pub const REGISTRATION: &str = "broadcasts of a registration";
 pub const RELEASE: &str = "broadcasts of a release";

@@ -3,14 +3,16 @@
 use crate::fuzzing::browser::written;
 use std::collections::BTreeMap;
 use std::error::Error;
-use winstorm::wire::NetbiosName;
-use winstorm::wire::browse::{BrowseFrame, BrowseFrameError, PaddedName, ServerAnnouncement};
-use winstorm::wire::datagram::{DatagramBody, DatagramPacket};
-use winstorm::wire::mailslot::{MailslotStyle, MailslotWrite};
-use winstorm::wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
-use winstorm::wire::replication::{
+use winstorm_browser::wire::browse::{
+    BrowseFrame, BrowseFrameError, PaddedName, ServerAnnouncement,
+};
+use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
+use winstorm_browser::wire::mailslot::{MailslotStyle, MailslotWrite};
+use winstorm_netbios::wire::replication::{
     HEADER_RESERVED, Message, OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicationBody,
 };
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
 
 /// What a packet says.
 #[derive(Default)]

@@ -1,11 +1,11 @@
 //! Captures of simulated runs, read as those of real networks are.
 
-use super::habits::{self, ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
-use super::{Remarks, captures, check, packets_of, say_skipped};
+use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
+use super::{Remarks, captures, check, habits, packets_of, say_skipped};
 use crate::captures_of_scenarios::{by_interface, dissect, tshark_is_there};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use winstorm::wire::browse::FrameKind;
+use winstorm_browser::wire::browse::FrameKind;
 
 /// Runs a scenario of this folder.
 fn capture_of(scenario: &str, overrides: &[String], folder: &Path) -> PathBuf {

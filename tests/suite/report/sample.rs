@@ -1,8 +1,8 @@
 //! A made-up result that looks like the failover story: a primary WINS server loses power at nine and comes
 //! back half an hour later.
 
-use winstorm::base::{SimDuration, SimTime};
-use winstorm::measure::{
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{
     By, ExpectationResult, Expected, FaultSpan, Histogram, Measure, NotableEvent, PacketsHit,
     RunResult, Series, Verdict,
 };

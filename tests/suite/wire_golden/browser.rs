@@ -5,13 +5,13 @@ use super::samples;
 use BrowseFrame::*;
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm::base::{Machine, Now, Outbox, SimTime, WallTime};
-use winstorm::browser::datagram::*;
-use winstorm::wire::browse::*;
-use winstorm::wire::datagram::*;
-use winstorm::wire::mailslot::*;
-use winstorm::wire::name_service::NodeType;
-use winstorm::wire::{ScopeId, Suffix};
+use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_browser::datagram::*;
+use winstorm_browser::wire::browse::*;
+use winstorm_browser::wire::datagram::*;
+use winstorm_browser::wire::mailslot::*;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{ScopeId, Suffix};
 
 /// Where the mailslot write begins in a packet without scope, and where a browser's frame does.
 pub const WRITE_AT: usize = 82;

@@ -2,8 +2,8 @@
 
 use super::samples::spelled;
 use std::collections::BTreeSet;
-use winstorm::base::SimTime;
-use winstorm::wire::cluster::*;
+use winstorm_base::SimTime;
+use winstorm_cluster::wire::*;
 
 const HEADER: ClusterHeader = ClusterHeader {
     from: 2,

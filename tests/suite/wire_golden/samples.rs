@@ -3,15 +3,15 @@
 // Each test program uses its own part of this.
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use winstorm::wire::name_service::compose::{self, Claim, Responder};
-use winstorm::wire::name_service::{
-    Flags, NameFlags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Rcode,
-};
-use winstorm::wire::replication::{
+use winstorm_netbios::wire::replication::{
     Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
     ReplicaState, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
-use winstorm::wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::name_service::compose::{Claim, Responder};
+use winstorm_wire::name_service::{
+    Flags, NameFlags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Rcode, compose,
+};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const ID: u16 = 0x1234;
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 7);

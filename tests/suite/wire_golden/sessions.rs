@@ -2,10 +2,10 @@
 
 use super::samples;
 use crate::fuzzing::corpus::bytes_of;
-use winstorm::base::{Outbox, SimDuration, SimTime};
-use winstorm::browser::fetch::*;
-use winstorm::wire::Suffix;
-use winstorm::wire::browse::{ServerType, name_of};
+use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_browser::fetch::*;
+use winstorm_browser::wire::browse::{ServerType, name_of};
+use winstorm_wire::Suffix;
 
 /// What ours had in its lists when smbclient asked.
 struct Recorded;

@@ -6,9 +6,10 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use std::net::SocketAddrV4;
-use winstorm::wire::browse::*;
-use winstorm::wire::datagram::*;
-use winstorm::wire::mailslot::{MailslotStyle::*, MailslotWrite};
+use winstorm_browser::wire::browse::*;
+use winstorm_browser::wire::datagram::*;
+use winstorm_browser::wire::mailslot::MailslotStyle::*;
+use winstorm_browser::wire::mailslot::MailslotWrite;
 
 fn text() -> impl Strategy<Value = Vec<u8>> {
     vec(1..=u8::MAX, 0..50)

@@ -4,8 +4,8 @@ use crate::wire_golden::cluster::{all, golden};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use winstorm::base::SimTime;
-use winstorm::wire::cluster::*;
+use winstorm_base::SimTime;
+use winstorm_cluster::wire::*;
 
 fn header() -> impl Strategy<Value = ClusterHeader> {
     (any::<u8>(), any::<u8>(), any::<u32>(), any::<u64>(), any::<u64>()).prop_map(

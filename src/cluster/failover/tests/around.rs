@@ -1,15 +1,15 @@
 //! On the bench: failover managers of a few nodes, and everything around them played perfectly, with delays
 //! and with the failures a test asks for. It judges after every step.
 
-use crate::base::{SimDuration, SimTime};
-use crate::cluster::failover::Failover;
-use crate::cluster::step::{Asker, Notice, Turn};
-use crate::cluster::tests::lab::{Around, Lab};
-use crate::cluster::{
+use crate::failover::Failover;
+use crate::step::{Asker, Notice, Turn};
+use crate::unit_tests::lab::{Around, Lab};
+use crate::{
     ClusterConfig, ClusterError, ClusterOutput, Control, Database, DiskId, GroupId, NodeId,
     NodeSet, ResourceCall, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SimDuration, SimTime};
 
 /// What a resource really does on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -2,11 +2,11 @@
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config, resource};
-use crate::base::SimDuration;
-use crate::cluster::{
+use crate::{
     ClusterProfile, Control, DbData, GroupConfig, GroupId, NodeId, ResourceCall, ResourceEvent,
     ResourceId, ResourceState, Update,
 };
+use winstorm_base::SimDuration;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
 const CLUSTER_GROUP: GroupId = GroupId(0);

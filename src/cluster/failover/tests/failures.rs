@@ -2,14 +2,14 @@
 
 use super::around::FailoverLab;
 use super::setup::{A, B, G, MIDDLE, TOP, config, resource};
-use crate::base::{SimDuration, SimTime, Streams};
-use crate::cluster::tests::lab::secs;
-use crate::cluster::{
+use crate::unit_tests::lab::secs;
+use crate::{
     ClusterConfig, ClusterProfile, Control, DiskId, FailureCause, GroupConfig, NodeId,
     ResourceCall, ResourceConfig, ResourceEvent, ResourceId, ResourceKind, ResourceState,
     RestartAction,
 };
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime, Streams};
 
 fn profile() -> ClusterProfile {
     ClusterProfile::w2k(2)

@@ -2,11 +2,11 @@
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config};
-use crate::base::SimDuration;
-use crate::cluster::{
+use crate::{
     ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceCall, ResourceEvent,
     ResourceState,
 };
+use winstorm_base::SimDuration;
 
 fn two() -> FailoverLab {
     FailoverLab::new(config(2, ClusterProfile::w2k(2)))

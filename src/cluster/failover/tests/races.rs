@@ -2,11 +2,11 @@
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, TOP, config};
-use crate::base::SimDuration;
-use crate::cluster::tests::lab::secs;
-use crate::cluster::{
+use crate::unit_tests::lab::secs;
+use crate::{
     ClusterProfile, Control, GroupId, NodeId, NodeSet, OwnerChange, ResourceState, Update,
 };
+use winstorm_base::SimDuration;
 
 fn cluster(nodes: u8) -> FailoverLab {
     FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))

@@ -3,12 +3,12 @@
 
 use super::around::{FailoverLab, Node, Real};
 use super::setup::{disk, resource};
-use crate::base::{SimDuration, Stream, Streams, seeds};
-use crate::cluster::{
+use crate::{
     ClusterConfig, ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceEvent,
     ResourceId, ResourceState, RestartAction,
 };
 use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, Stream, Streams, seeds};
 
 const STEPS: usize = 60;
 

@@ -1,8 +1,8 @@
 //! Clusters to play with.
 
-use crate::cluster::tests::lab::cluster;
-pub use crate::cluster::tests::lab::{disk, resource};
-use crate::cluster::*;
+use crate::unit_tests::lab::cluster;
+pub use crate::unit_tests::lab::{disk, resource};
+use crate::*;
 
 /// A Cluster Group with the quorum disk and one service, and a group with a disk (2), a service on it (3)
 /// and another on that (4).

@@ -2,9 +2,9 @@
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, G, MIDDLE, TOP, config};
-use crate::base::SimDuration;
-use crate::cluster::tests::lab::secs;
-use crate::cluster::{ClusterProfile, Control, GroupId, NodeId, ResourceCall, ResourceState};
+use crate::unit_tests::lab::secs;
+use crate::{ClusterProfile, Control, GroupId, NodeId, ResourceCall, ResourceState};
+use winstorm_base::SimDuration;
 
 fn cluster(nodes: u8) -> FailoverLab {
     FailoverLab::new(config(nodes, ClusterProfile::w2k(2)))

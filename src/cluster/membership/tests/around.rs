@@ -2,15 +2,15 @@
 //! a quorum that one node at a time holds. Parts that the membership talks to are played in their simplest
 //! form: an update is applied when its message comes, a snapshot is loaded at once.
 
-use crate::base::{Outbox, SimDuration, SimTime};
-use crate::cluster::membership::Membership;
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::tests::lab::{Around, Lab, address, cluster};
-pub use crate::cluster::tests::lab::{millis, secs};
-use crate::cluster::*;
-use crate::wire::cluster::RpcKind;
+use crate::membership::Membership;
+use crate::step::{Notice, Turn};
+use crate::unit_tests::lab::{Around, Lab, address, cluster};
+pub use crate::unit_tests::lab::{millis, secs};
+use crate::wire::RpcKind;
+use crate::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use winstorm_base::{Outbox, SimDuration, SimTime};
 
 /// What can wait in the laboratory's queue.
 #[derive(Debug)]

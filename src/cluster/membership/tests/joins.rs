@@ -1,8 +1,8 @@
 //! Form, join, heartbeats and the plain regroup of two nodes.
 
 use super::around::*;
-use crate::base::seeds;
-use crate::cluster::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
+use crate::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
+use winstorm_base::seeds;
 
 fn two() -> MembershipLab {
     MembershipLab::new(2, 2, ClusterProfile::w2k(3), 1).assembled()

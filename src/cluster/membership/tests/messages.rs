@@ -2,10 +2,10 @@
 
 use super::super::channel::Channel;
 use super::around::*;
-use crate::base::{SimTime, Streams, seeds};
-use crate::cluster::{ClusterProfile, NodeId};
-use crate::wire::cluster::Segment;
+use crate::wire::Segment;
+use crate::{ClusterProfile, NodeId};
 use std::collections::BTreeMap;
+use winstorm_base::{SimTime, Streams, seeds};
 
 /// A message that says from which life of which node it is, to which life, and its number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
@@ -93,7 +93,7 @@ fn a_member_that_takes_nothing_more_is_removed() {
     lab.run(secs(5));
     for _ in 0..80 {
         lab.act(NodeId(2), |membership, step| {
-            let kind = crate::wire::cluster::RpcKind::Failover;
+            let kind = crate::wire::RpcKind::Failover;
             membership.send(NodeId(3), kind, vec![0; 1 << 20], step);
         });
     }

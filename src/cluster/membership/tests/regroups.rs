@@ -2,7 +2,7 @@
 
 use super::super::regroup::{SurvivalVerdict, majority_of_previous};
 use super::around::*;
-use crate::cluster::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
+use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
 
 fn four(seed: u64) -> MembershipLab {
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();
@@ -226,14 +226,14 @@ fn a_regroup_of_all_changes_nothing_and_is_over_in_a_few_ticks() {
 #[test]
 fn bytes_from_strangers_are_nothing() {
     let mut lab = four(1);
-    let network = crate::cluster::NetworkId(0);
+    let network = crate::NetworkId(0);
     let from = std::net::Ipv4Addr::new(10, 0, 0, 2);
     for seed in 0..1000u64 {
         let mut bytes = b"WSMC\x01".to_vec();
-        let mut chance = crate::base::Streams::new(seed).stream("bytes");
+        let mut chance = winstorm_base::Streams::new(seed).stream("bytes");
         bytes.push(chance.below(11) as u8);
         bytes.extend([2, 1]);
-        let instance = crate::base::hash_path("lab") as u32;
+        let instance = winstorm_base::hash_path("lab") as u32;
         bytes.extend(instance.to_le_bytes());
         let (theirs, mine) =
             (lab.node(2).membership.incarnation, lab.node(1).membership.incarnation);

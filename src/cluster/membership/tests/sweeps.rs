@@ -1,15 +1,15 @@
 //! Thousands of seeds: whatever fails, the survivors agree, hear each other, and are one cluster.
 
 use super::around::*;
-use crate::base::{SimDuration, seeds};
-use crate::cluster::{ClusterProfile, NodeId, NodeSet};
+use crate::{ClusterProfile, NodeId, NodeSet};
+use winstorm_base::{SimDuration, seeds};
 
 fn profile(nodes: u8) -> ClusterProfile {
     if nodes > 4 { ClusterProfile::w2k3(1) } else { ClusterProfile::w2k(3) }
 }
 
 fn assembled(seed: u64, nodes_max: u64) -> MembershipLab {
-    let mut shape = crate::base::Streams::new(seed).stream("shape");
+    let mut shape = winstorm_base::Streams::new(seed).stream("shape");
     let nodes = shape.between(2, nodes_max) as u8;
     let networks = shape.between(1, 2) as u8;
     let mut lab = MembershipLab::new(nodes, networks, profile(nodes), seed);

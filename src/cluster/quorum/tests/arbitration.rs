@@ -1,9 +1,9 @@
 //! Challenge and defence with random phases, pauses and resets.
 
 use super::around::*;
-use crate::base::{SimDuration, SimTime, Streams, seeds};
-use crate::cluster::step::Notice;
-use crate::cluster::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
+use crate::step::Notice;
+use crate::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
+use winstorm_base::{SimDuration, SimTime, Streams, seeds};
 
 /// How one game between a defender (node 1) and challengers ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -224,10 +224,8 @@ fn a_booting_node_takes_the_quorum_on_nt40_only() {
 fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
     let isolated = |profile: ClusterProfile, challenged: bool| {
         let mut setup = config(2, profile);
-        setup.networks = vec![crate::cluster::NetworkConfig {
-            name: "Public".into(),
-            role: crate::cluster::NetworkRole::All,
-        }];
+        setup.networks =
+            vec![crate::NetworkConfig { name: "Public".into(), role: crate::NetworkRole::All }];
         let address = Some(std::net::Ipv4Addr::new(10, 0, 0, 1));
         setup.nodes.iter_mut().for_each(|node| node.addresses = vec![address]);
         let mut lab = QuorumLab::new(setup, Streams::new(9).stream("isolated"));

@@ -4,13 +4,13 @@
 //! updates.
 
 use super::super::Quorum;
-use crate::base::{SimDuration, SimTime, Stream};
-use crate::cluster::disks::DiskDriver;
-use crate::cluster::step::{Notice, Turn};
-use crate::cluster::tests::devices::Storage;
-pub use crate::cluster::tests::devices::Tear;
-use crate::cluster::tests::lab::{Around, Lab, cluster, disk, millis};
-use crate::cluster::*;
+use crate::disks::DiskDriver;
+use crate::step::{Notice, Turn};
+use crate::unit_tests::devices::Storage;
+pub use crate::unit_tests::devices::Tear;
+use crate::unit_tests::lab::{Around, Lab, cluster, disk, millis};
+use crate::*;
+use winstorm_base::{SimDuration, SimTime, Stream};
 
 pub const QUORUM_DISK: DiskId = DiskId(0);
 pub const DATA_DISK: DiskId = DiskId(1);

@@ -2,10 +2,10 @@
 
 use super::around::*;
 use super::power::{Cluster, SWITCHES};
-use crate::base::{SimDuration, Streams, seeds};
-use crate::cluster::step::Notice;
-use crate::cluster::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
+use crate::step::Notice;
+use crate::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
 use std::sync::Arc;
+use winstorm_base::{SimDuration, Streams, seeds};
 
 fn cluster(nodes: u8, seed: u64) -> Cluster {
     let mut profile = ClusterProfile::w2k3(1);

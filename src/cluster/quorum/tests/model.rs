@@ -2,13 +2,14 @@
 //! nobody wrote.
 
 use super::power::{Cluster, SWITCHES};
-use crate::base::{SimDuration, Streams, seeds};
-use crate::cluster::quorum::log::{self, DatedRecord, LogCheckpoint, LogRecord};
-use crate::cluster::quorum::tests::around::Tear;
-use crate::cluster::step::Notice;
-use crate::cluster::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
-use crate::wire::cluster::{QuorumFileOperation, QuorumFileResult};
+use crate::quorum::log;
+use crate::quorum::log::{DatedRecord, LogCheckpoint, LogRecord};
+use crate::quorum::tests::around::Tear;
+use crate::step::Notice;
+use crate::wire::{QuorumFileOperation, QuorumFileResult};
+use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
+use winstorm_base::{SimDuration, Streams, seeds};
 
 /// A history of a three-node cluster. After every power cut some node forms, and what it finds must be a
 /// state that was, and not older than the last that must survive. How many found a wrong one.
@@ -44,7 +45,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
 }
 
 /// Something happens to the cluster; nothing if it is over.
-fn live(cluster: &mut Cluster, chance: &mut crate::base::Stream) -> Option<()> {
+fn live(cluster: &mut Cluster, chance: &mut winstorm_base::Stream) -> Option<()> {
     let up: Vec<usize> = cluster.up();
     let other = up.iter().copied().find(|node| *node != cluster.owner());
     let down = (0..3).find(|node| !up.contains(node));

@@ -1,15 +1,15 @@
 //! Power cuts at every write, damage of every kind, and what the node that forms makes of it.
 
 use super::around::*;
-use crate::base::{SimDuration, Stream, Streams};
-use crate::cluster::quorum::{journal, log};
-use crate::cluster::step::Notice;
-use crate::cluster::{
+use crate::quorum::{journal, log};
+use crate::step::Notice;
+use crate::wire::errors;
+use crate::{
     BadLog, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
 };
-use crate::registry::KeyPath;
-use crate::wire::cluster::errors;
 use std::cell::Cell;
+use winstorm_base::{SimDuration, Stream, Streams};
+use winstorm_registry::KeyPath;
 
 pub const SWITCHES: StartSwitches = StartSwitches {
     fix_quorum: false,

@@ -6,9 +6,9 @@ mod reservations;
 mod volumes;
 
 use super::*;
-use crate::base::{SimDuration, Stream, Streams};
-use crate::sim::Death;
-use crate::sim::disk::DiskLease;
+use crate::Death;
+use crate::disk::DiskLease;
+use winstorm_base::{SimDuration, Stream, Streams};
 
 pub(super) const A: Initiator = Initiator(0);
 pub(super) const B: Initiator = Initiator(1);

@@ -1,0 +1,59 @@
+//! What every other module stands on: time, chance, digests, identities and the shape of a machine.
+//!
+//! Nothing here knows a protocol, a socket or the simulator.
+
+mod bytes;
+mod csv;
+mod digest;
+mod enum_names;
+pub mod figures;
+mod files;
+mod fork;
+mod hashed;
+mod large_pages;
+mod machine;
+pub mod parse;
+mod prefetch;
+mod prefix;
+mod profile;
+mod rng;
+mod schedule;
+mod seeds;
+pub mod text;
+mod time;
+mod visible;
+
+pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
+pub use csv::csv_row;
+pub use digest::{Digest, hash_bytes, hash_path};
+pub use enum_names::{Worded, word_of};
+pub use files::{NAMED_BYTES_MAX, read_bytes};
+pub use fork::{Fork, FreshChance};
+pub use hashed::{HashIndex, NameHash, NameNumbers};
+pub use large_pages::reserve_in_large_pages;
+pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
+pub use prefetch::{prefetch, prefetch_at};
+pub use prefix::Prefix;
+pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
+pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
+#[doc(hidden)]
+pub use seeds::seeds;
+pub use time::{DurationRange, SimDuration, SimTime, WallTime};
+pub use visible::{VisibleWriter, visible, visible_json};
+
+/// A type of its own for places in one list.
+#[macro_export]
+macro_rules! index_type {
+    ($(#[$doc:meta])* $name:ident) => {
+        $(#[$doc])*
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+        pub struct $name(pub u32);
+
+        impl $name {
+            /// The index as a `usize`, for slices.
+            pub const fn index(self) -> usize {
+                self.0 as usize
+            }
+        }
+    };
+}

@@ -1,0 +1,193 @@
+//! What only the finished plan shows: domain masters that cannot be, and keys that nothing follows.
+
+use super::plan::BrowserPlanExt;
+use crate::{DomainRole, MaintainServerList};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_netbios::nbt::Role;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::{Boot, Build, HostRef};
+
+/// Keys that only nmbd follows.
+const OF_NMBD: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
+/// Of Windows' elections and backups.
+const OF_WINDOWS_BROWSERS: &[&str] = &[
+    "first_domain_periods",
+    "master_delay",
+    "backup_delay",
+    "potential_delay",
+    "winner_slows_down",
+    "elects_by_seconds",
+    "opens_with_empty_frame",
+    "first_master_announcement",
+    "servers_per_backup",
+    "draft_after",
+    "backups_max",
+    "alone_below",
+    "backup_periodicity",
+    "search_tries",
+    "search_wait",
+    "elects_at_shutdown",
+];
+/// Of how Windows announces itself, and browses.
+const OF_WINDOWS_SERVERS: &[&str] =
+    &["roll_call_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
+/// Of whoever can be elected.
+const OF_BROWSERS: &[&str] = &[
+    "preferred_master",
+    "os_level",
+    "master_periodicity",
+    "planted",
+    "max_ttl",
+    "asks_controllers",
+    "comment_max",
+    "entries_max",
+    "listed_name_max",
+    "drops_backup_list_requests",
+    "refuse_reset",
+];
+/// Of whoever shares anything.
+const OF_SERVERS: &[&str] =
+    &["maintain_server_list", "hidden", "comment", "announce", "first_periods", "lm_announce"];
+
+pub(super) fn check(build: &mut Build<'_>) {
+    for (host, entry) in build.first_hosts() {
+        domain_master(build, host, entry.inner("browser"));
+        long_comment(build, entry.inner("browser"));
+        unelected_master(build, host, entry.inner("nbt"));
+    }
+    for (host, entry) in build.unchanging_hosts() {
+        idle_keys(build, host, entry.inner("browser"));
+    }
+    two_primaries(build);
+}
+
+/// One that masters drop is a story (Q231312); one that no server can have is a mistake.
+fn long_comment(build: &mut Build<'_>, table: &Table) {
+    if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
+        let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
+        build.out.refuse(table.span("comment"), "this comment is too long", hint);
+    }
+}
+
+fn domain_master(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let (Some(own), Some(nbt)) = (build.plan.browser_of(host), build.plan.nbt_of(host)) else {
+        return;
+    };
+    let has_domain = build.entry_of(host).and_then(|it| it.node.keys().inner("nbt").get("domain"));
+    let (message, hint) = match (table.switch("domain_master"), nbt.role == Role::PrimaryController)
+    {
+        (Some(true), false) if has_domain.is_none() => {
+            ("a domain master browser without a domain", "add `nbt.domain`")
+        }
+        (Some(true), false) if !own.config.profile.nmbd => (
+            "under Windows only the PDC is domain master browser",
+            "write `nbt.role = \"pdc\"`; IsDomainMaster is `preferred_master` here (Q136712)",
+        ),
+        (Some(false), true) => ("a PDC is the domain master browser", "give it another `nbt.role`"),
+        _ => return,
+    };
+    build.out.refuse(table.span("domain_master"), message, hint);
+}
+
+/// `nbt.local_master` holds a master's names and does none of its work: it is for runs without browsers.
+fn unelected_master(build: &mut Build<'_>, host: HostRef, nbt: &Table) {
+    let plan = &build.plan;
+    let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
+        return;
+    };
+    let hint = "remove it; `browser = { preferred_master = true }` makes a host win elections";
+    if plan.browser_of(host).is_some() {
+        return build.out.refuse(
+            span,
+            "`local_master` beside `browser`, where elections decide",
+            hint,
+        );
+    }
+    let subnet = plan.hosts[host.index()].subnet;
+    let mut near = plan.browsers().filter(|it| plan.hosts[it.index()].address_on(subnet).is_some());
+    if let Some(other) = near.find(|&it| plan.workgroup_of(it) == plan.workgroup_of(host)) {
+        let [holder, other] = [host, other].map(|host| plan.name_of(host));
+        let message =
+            format!("`{holder}` keeps no list, and holds the 1D name that `{other}` needs");
+        build.out.remark(Mistake::new(span, message).hint(hint));
+    }
+}
+
+fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let Some(own) = build.plan.browser_of(host).cloned() else { return };
+    let profile = &own.config.profile;
+    let shares = build.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
+    let stands = profile.maintain_server_list != MaintainServerList::No;
+    let needs: [(bool, &[&[&str]], &str); 5] = [
+        (profile.nmbd, &[OF_NMBD], "only Samba has it"),
+        (
+            !profile.nmbd,
+            &[OF_WINDOWS_BROWSERS, OF_WINDOWS_SERVERS],
+            "nmbd has timers of its own, and no backups",
+        ),
+        (shares, &[OF_SERVERS], "the host shares nothing"),
+        (stands, &[OF_BROWSERS, OF_WINDOWS_BROWSERS], "the host is never a browser"),
+        (
+            own.role >= DomainRole::BackupController,
+            &[&["deaf_after_promotion"]],
+            "it is no controller",
+        ),
+    ];
+    for key in &own.keys {
+        let lacks =
+            needs.iter().find(|(has, keys, _)| !has && keys.concat().contains(&key.as_str()));
+        lacks.into_iter().for_each(|(.., why)| build.no_effect(table, key, why));
+    }
+}
+
+/// A domain has one PDC. Two are refused where both browse from the start, and else remarked: a scenario
+/// about names may be about that very conflict.
+fn two_primaries(build: &mut Build<'_>) {
+    let (plan, mut first, mut told) = (&build.plan, BTreeMap::new(), BTreeSet::new());
+    let is_master =
+        |host| plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController);
+    for host in plan.host_refs().filter(|host| plan.hosts[host.index()].boot != Boot::Off) {
+        let Some(nbt) = plan.nbt_of(host).filter(|nbt| nbt.domain.is_some()) else { continue };
+        if nbt.role != Role::PrimaryController && !is_master(host) {
+            continue;
+        }
+        let (other, span) =
+            (*first.entry((nbt.domain, &nbt.scope)).or_insert(host), build.span_of(host));
+        if other == host || !told.insert(span) {
+            continue;
+        }
+        let ([one, two], of) =
+            ([other, host].map(|it| plan.name_of(it)), plan.domain_name(nbt.domain));
+        let what =
+            if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
+        let mistake = Mistake::new(
+            span,
+            format!("`{one}` and `{two}` are both the {what} of {of}"),
+        )
+        .hint(format!("only one can hold the name {of}<1B>"))
+        .note(
+            "to stage that conflict, give one of them `boot = \"off\"` and switch it on in a step",
+        );
+        match is_master(other) && is_master(host) {
+            true => build.out.add(mistake),
+            false => build.out.remark(mistake),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::words::PARAMETERS;
+
+    #[test]
+    fn all_these_keys_are_keys() {
+        for name in
+            [OF_NMBD, OF_WINDOWS_BROWSERS, OF_WINDOWS_SERVERS, OF_BROWSERS, OF_SERVERS].concat()
+        {
+            assert!(PARAMETERS.keys.iter().any(|key| key.name == name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,321 @@
+//! What can be expected of browsers: who is what, who is listed where, and what people are shown.
+
+use super::frames::CountedFrames;
+use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost};
+use super::plan::{BrowserPlanExt, Browses, Whereabouts};
+use super::rules::{BrowserWitness, SeveralMasters};
+use super::service::{lists, posts};
+use super::targets::{browsers_in, group, named_browsers, place_in};
+use super::telling::{electorate_in_words, role_in_words};
+use super::watch::BrowserWatch;
+use super::watch::census::WatchedElectorate;
+use super::watch::requests::LookedFor;
+use crate::wire::browse::FrameKind;
+use crate::{BrowserRole, ListKind};
+use winstorm_base::Worded;
+use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_scenario::document::{Entry, Span, Table, Toml};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::{
+    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word, word,
+};
+use winstorm_sim::What;
+use winstorm_wire::NetbiosName;
+
+pub(super) static CONDITIONS: &[Word<Condition>] = &[
+    word(
+        key("master_browsers", Table(&MASTERS), "Each subnet has so many master browsers."),
+        "What `browstat status` says on each subnet where a host of the domain is on. Who expects two or more has \
+         staged that: the rule of one master does not fail the run there.",
+        master_browsers,
+    ),
+    table_word(
+        key("browser_role", Table(&ROLE), "Hosts have this part in browsing."),
+        "What `nbtstat -n` and `browstat view` show of a machine: whether it keeps the list, or a copy of it.",
+        browser_role,
+    ),
+    word(
+        key(
+            "in_browse_list",
+            Table(&LISTED),
+            "All these servers or domains are in all these lists.",
+        ),
+        "A machine can be seen in the Network Neighborhood, whichever of these browsers one asks.",
+        |build, entry| listed(build, entry, true),
+    ),
+    word(
+        key("not_in_browse_list", Table(&LISTED), "None of them is in any of these lists."),
+        "A machine that was switched off is gone from the Network Neighborhood at last, or never got there.",
+        |build, entry| listed(build, entry, false),
+    ),
+    word(
+        key(
+            "browse_lists_complete",
+            Either(&[Switch, Table(&PLACE)]),
+            "Masters and backups list every running server of their domain; of a workgroup, of their subnet.",
+        ),
+        "Nobody calls the help desk because a server is missing in the Network Neighborhood.",
+        lists_complete,
+    ),
+    table_word(
+        key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
+        "Whoever has opened the Network Neighborhood sees servers, and among them those that he looks for.",
+        |build, table| browsed(build, table, true),
+    ),
+    table_word(
+        key("browse_fails", Table(&BROWSED), "It brought none, or one without these servers."),
+        "\"The list of servers for this workgroup is not currently available\", or a server is not in it.",
+        |build, table| browsed(build, table, false),
+    ),
+    table_word(
+        key(
+            "frames_sent",
+            Table(&FRAMES),
+            "Hosts send so many browser frames of a kind in the period.",
+        ),
+        "What a capture with a filter counts: a storm of announcements, elections without end, calls over a line.",
+        frames_sent,
+    ),
+];
+
+const WHERE: &[Key] = &[
+    key("subnet", Ref("subnet"), "On which subnet. Default: on each."),
+    key("domain", Ref("domain"), "Of which domain or workgroup. Default: of each."),
+];
+static PLACE: Spec = spec("a place of browse lists", WHERE);
+static MASTERS: Spec = Spec {
+    more: WHERE,
+    ..spec("a number of masters", &[key("count", Number(0, 1000), "How many. Default 1.")])
+};
+static ROLE: Spec = spec(
+    "a role in browsing",
+    &[
+        must("hosts", Hosts, "Each of these, on one of its adapters at least."),
+        must(
+            "role",
+            Word(&["master", "backup", "potential", "non-browser", "domain-master"]),
+            "What they are. A domain master is usually the master of its subnet too.",
+        ),
+    ],
+);
+static LISTED: Spec = spec(
+    "an entry of browse lists",
+    &[
+        key("hosts", Hosts, "Which servers."),
+        key("domains", Refs("domain"), "Which domains or workgroups."),
+        key("at", Hosts, "In whose lists, of those that keep one then. Default: `browsers`."),
+    ],
+);
+static BROWSED: Spec = spec(
+    "an outcome of browsing",
+    &[
+        must("hosts", Hosts, "Who asked. Those who have not yet do not count; one must have."),
+        key("shows", Hosts, "Servers that must all be in the list for it to be a success."),
+    ],
+);
+static FRAMES: Spec = spec(
+    "a number of frames",
+    &[
+        must("hosts", Hosts, "Who sends them, all together."),
+        must("frame", Word(FrameKind::WORDS), "Of which kind."),
+        key("at_least", Number(0, 1_000_000_000), "Not fewer."),
+        key("at_most", Number(0, 1_000_000_000), "Not more."),
+    ],
+);
+
+fn of_roles(what: &What<'_>) -> bool {
+    matches!(what, What::Paused(_))
+        || matches!(what.news(), Some(BrowserNews(_, AtBrowser::Post(_))))
+}
+
+fn of_lists(what: &What<'_>) -> bool {
+    matches!(what.news(), Some(BrowserNews(_, AtBrowser::Post(_) | AtBrowser::Listed(..))))
+}
+
+/// A condition that holds if there is a host on in that place, and each electorate with one `fits`.
+fn of_electorates(
+    says: String,
+    place: Whereabouts,
+    concerns: fn(&What<'_>) -> bool,
+    fits: impl Fn(&WatchedElectorate) -> bool + Copy + Send + Sync + 'static,
+    found: fn(&WatchedElectorate, &View<'_>) -> Option<String>,
+) -> Condition {
+    fn there<'a>(
+        place: Whereabouts,
+        view: &View<'a>,
+    ) -> impl Iterator<Item = &'a WatchedElectorate> {
+        let all = view.seen::<BrowserWatch>().into_iter().flat_map(|it| &it.census.electorates);
+        all.filter(move |it| place.has(&it.is) && it.mastership.members > 0)
+    }
+    let now = move |view: &View<'_>| Some(there(place, view).map(fits).min() == Some(true));
+    Condition::level(says, Vec::new(), concerns, now, move |view| {
+        let Some(odd) = there(place, view).min_by_key(|it| fits(it)) else {
+            return Some("no host with the browser service is on there".into());
+        };
+        Some(format!("{}: {}", electorate_in_words(view.plan, &odd.is), found(odd, view)?))
+    })
+}
+
+fn master_browsers(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
+    let table = entry.node.table()?;
+    let place = place_in(build, table, entry.key_span)?;
+    let count = table.count("count").unwrap_or(1) as usize;
+    let each = if place.subnet.is_none() { " on each subnet" } else { "" };
+    let masters = amounts::plural(count, "master browser");
+    let says = format!("{masters}{}{each}", place.in_words(&build.plan));
+    let fits = move |it: &WatchedElectorate| it.mastership.masters.len() == count;
+    let condition = of_electorates(says, place, of_roles, fits, |it, view| {
+        let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
+        let is = if hosts.len() > 1 { "are" } else { "is" };
+        Some(format!("{} {is} master", hosts_by_name(view.plan, &hosts)))
+    });
+    Some(if count > 1 { condition.tells(SeveralMasters(place)) } else { condition })
+}
+
+fn lists_complete(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
+    if let Toml::Switch(false) = entry.node.value {
+        build.out.refuse(
+            entry.node.span,
+            "this says nothing",
+            "write true, and `never` for the opposite",
+        );
+    }
+    let place = place_in(build, entry.node.keys(), entry.key_span)?;
+    let says = format!("the browse lists{} are complete", place.in_words(&build.plan));
+    let fits = |it: &WatchedElectorate| it.lists.missing() == 0;
+    Some(of_electorates(says, place, of_lists, fits, |it, view| {
+        let (server, browser) = it.lists.first_missing()?;
+        let Some((host, _)) = browser else { return Some("nobody keeps a list".into()) };
+        let name = view.seen::<BrowserWatch>()?.census.names[server].text();
+        let who = view.plan.name_of(HostRef(host.0));
+        Some(format!("{who} does not list {name} ({} missing in all)", it.lists.missing()))
+    }))
+}
+
+fn browser_role(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let hosts = named_browsers(build, table.get("hosts")?)?;
+    let says = format!("the role of {} is {}", build.words().hosts(&hosts), table.text("role")?);
+    let role = table.value::<BrowserRole>("role");
+    let has =
+        move |post: &BrowserPost| role.map_or(post.is_domain_master, |role| post.role == role);
+    let all = hosts.clone();
+    let odd = move |view: &View<'_>| all.iter().copied().find(|&h| !posts(h, view.world).any(has));
+    Some(unless(says, hosts, of_roles, odd, |host, view| {
+        let is = posts(host, view.world).next().map_or("not on the network", role_in_words);
+        format!("{} is {is}", view.plan.name_of(host))
+    }))
+}
+
+fn listed(build: &mut Build<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
+    let table = entry.node.table()?;
+    let (entries, what) = entries_in(build, table, entry.key_span)?;
+    let at = table.optional("at", |node| browsers_in(build, node))?;
+    let whose = at.as_ref().map_or("the browsers".into(), |at| build.words().target(at));
+    let says = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
+    let all = at.as_ref().map_or_else(|| build.plan.browsers().collect(), |at| at.hosts.clone());
+    let about = all.clone();
+    let odd = move |view: &View<'_>| {
+        let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.now(&all, view.world));
+        hosts.retain(|&host| posts(host, view.world).any(BrowserPost::keeps_list));
+        let mut each = hosts.iter().flat_map(|&host| entries.iter().map(move |&it| (host, it)));
+        let odd = each.find(|&(host, (kind, name))| {
+            lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
+        });
+        (odd.is_some() || wanted && hosts.is_empty()).then_some(odd)
+    };
+    Some(unless(says, about, of_lists, odd, move |odd, view| {
+        let Some((host, (_, name))) = odd else { return "no such list is kept".into() };
+        let lists = if wanted { "does not list" } else { "lists" };
+        format!("{} {lists} {}", view.plan.name_of(host), name.text())
+    }))
+}
+
+/// The servers and domains that a table names, and the same in words.
+fn entries_in(
+    build: &mut Build<'_>,
+    table: &Table,
+    span: Span,
+) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
+    let hosts = table.optional("hosts", |node| named_browsers(build, node))?;
+    let mut words = Vec::from_iter(hosts.as_ref().map(|hosts| build.words().hosts(hosts)));
+    let servers =
+        hosts.iter().flatten().map(|&host| (ListKind::Servers, build.plan.listed_as(host)));
+    let mut entries = Vec::from_iter(servers);
+    for node in table.items("domains") {
+        let name = group(build, node)?;
+        entries.push((ListKind::Domains, name));
+        words.push(format!("domain {}", name.text()));
+    }
+    if entries.is_empty() {
+        build.out.refuse(span, "this names nothing to look for", "add `hosts` or `domains`");
+        return None;
+    }
+    Some((entries, words.join(", ")))
+}
+
+fn browsed(build: &mut Build<'_>, table: &Table, wanted: bool) -> Option<Condition> {
+    let hosts = named_browsers(build, table.get("hosts")?)?;
+    let shows = table.optional("shows", |node| named_browsers(build, node))?;
+    let is_meant = |host: &HostRef| host.place_in(&hosts).is_some();
+    if !build.plan.facts().any(|(_, Browses(asking))| asking.iter().any(is_meant)) {
+        let hint = "add a step `browse`, or a workload `browsing`";
+        let mistake = Mistake::new(table.span("hosts"), "none of these hosts ever asks for a list");
+        build.out.add(mistake.hint(hint).based_on(Basis::Scenario));
+    }
+    let what = shows.as_ref().map_or("a list".into(), |shows| build.words().hosts(shows));
+    let (who, does) = (build.words().hosts(&hosts), if wanted { "shows" } else { "does not show" });
+    let says = format!("browsing at {who} {does} {what}");
+    let names = Vec::from_iter(shows.iter().flatten().map(|&host| build.plan.listed_as(host)));
+    let (all, looked_for) = (hosts.clone(), LookedFor(names.clone()));
+    let odd = move |view: &View<'_>| {
+        let latest = view.seen::<BrowserWatch>()?.requests.latest.iter();
+        let mut asked = latest.filter(|(host, _)| host.place_in(&all).is_some()).peekable();
+        if asked.peek().is_none() {
+            return Some("nobody has browsed yet".to_string());
+        }
+        asked.find_map(|(&host, outcome)| {
+            let lacks = outcome.as_ref().map(|shown| names.iter().find(|it| !shown.contains(it)));
+            let who = view.plan.name_of(host);
+            (wanted != (lacks == Ok(None))).then(|| match lacks {
+                Ok(None) => format!("{who} was shown {what}"),
+                Ok(Some(name)) => format!("{who} was not shown {}", name.text()),
+                Err(why) => format!("{who} got no list: {why}"),
+            })
+        })
+    };
+    let concerns = |what: &What<'_>| matches!(what.news(), Some(BrowseNews::Ends(..)));
+    Some(unless(says, hosts, concerns, odd, |found, _| found).tells(looked_for))
+}
+
+fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let range = build.count_range(table, ["at_least", "at_most"], true);
+    let hosts = named_browsers(build, table.get("hosts")?)?;
+    let (who, many) = (build.words().hosts(&hosts), range.in_words(", ", |n| n.to_string()));
+    let says = format!("{} frames of {who}: {many}", table.text("frame")?);
+    let which = CountedFrames(table.value("frame")?, hosts.clone());
+    let told = which.clone();
+    let stretch = Stretch {
+        judge: Box::new(move |view, within| {
+            let sent = view.seen::<BrowserWitness>().map_or(0, |it| it.sent.within(&which, within));
+            let frames = amounts::plural(sent, "frame");
+            (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
+        }),
+        open: Box::new(|_| None),
+        is_final: Box::new(move |holds| range.is_final(holds)),
+    };
+    Some(Condition::new(says, hosts, How::Stretch(stretch)).tells(told))
+}
+
+/// A condition that holds unless something `odd` is found.
+fn unless<T>(
+    says: String,
+    about: Vec<HostRef>,
+    concerns: fn(&What<'_>) -> bool,
+    odd: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
+    in_words: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,
+) -> Condition {
+    let look = odd.clone();
+    let found = move |view: &View<'_>| odd(view).map(|odd| in_words(odd, view));
+    Condition::level(says, about, concerns, move |view| Some(look(view).is_none()), found)
+}

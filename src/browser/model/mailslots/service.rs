@@ -1,0 +1,193 @@
+//! The program that writes to its mailslot on other hosts and reads its own, with a datagram service for each
+//! adapter.
+
+use super::watch::DatagramNews;
+use crate::datagram::{
+    DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
+};
+use crate::wire::datagram::{DatagramFlags, PORT, peek_destination};
+use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
+use std::net::SocketAddrV4;
+use winstorm_base::{Machine, Outbox, SimTime};
+use winstorm_netbios::nbt::NbtProfile;
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::net::{PacketHeader, SubnetId};
+use winstorm_sim::{Adapter, Addressees, Death, Desk, Ear, Heard, HostNotice, Service, Topic};
+use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+/// Its mailslot. With a name so short a message has the 424 bytes that Windows documents for a datagram.
+const MAILSLOT: &[u8] = b"\\MAILSLOT\\NOTICE";
+/// What it listens for: one topic for all names, since fragments behind the first have none.
+const TOPIC: Topic = *b"\0mailslot reader";
+/// The number of its look-ups on the first adapter. A browser of the same host counts from below.
+const FIRST_REQUEST: u32 = u32::MAX - u8::MAX as u32;
+
+#[derive(Debug)]
+pub(super) struct MailslotProgram {
+    computer: NetbiosName,
+    profile: DatagramProfile,
+    /// What NetBT said when the endpoints were made.
+    settings: Option<(ScopeId, NodeType)>,
+    endpoints: Vec<(Adapter, DatagramService)>,
+    /// The message that has just come, while NetBT is asked whether its name is this host's.
+    arrived: Option<DatagramNews>,
+}
+
+/// Whom a packet of port 138 concerns, if it is this program's: a write to its mailslot, or a fragment, which
+/// does not say whose it is.
+pub fn addressees(payload: &[u8]) -> Option<Addressees> {
+    let write = peek_destination(payload).and_then(|(_, data)| MailslotWrite::decode(data).ok());
+    write.is_none_or(|write| write.name == MAILSLOT).then_some(Addressees::All(TOPIC))
+}
+
+impl MailslotProgram {
+    pub(super) fn new(computer: NetbiosName, nbt: &NbtProfile) -> MailslotProgram {
+        let profile = DatagramProfile {
+            trusts_broadcast_answers: nbt.trusts_broadcast_answers,
+            sends_to_one_member: nbt.sends_to_one_member,
+            ..DatagramProfile::default()
+        };
+        let computer = computer.with_suffix(Suffix::WORKSTATION);
+        MailslotProgram { computer, profile, settings: None, endpoints: Vec::new(), arrived: None }
+    }
+
+    /// Writes a message to the holders of a name.
+    pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], desk: &mut Desk<'_>) {
+        let write = MailslotWrite::new(MailslotStyle::NtProgram, MAILSLOT, message);
+        let (from, route) = (self.computer, DatagramRoute::Resolve);
+        for at in 0..self.endpoints.len() {
+            self.feed(at, DatagramInput::Send { from, to, route, write }, desk);
+        }
+    }
+
+    fn open(&mut self, settings: (ScopeId, NodeType), desk: &mut Desk<'_>) {
+        self.close(desk);
+        let profile = DatagramProfile { flags: DatagramFlags::of(settings.1), ..self.profile };
+        for adapter @ (_, on, address) in Vec::from_iter(desk.adapters()) {
+            desk.listen(on, PORT, TOPIC, Ear::Member);
+            let service = DatagramService::new(profile, address, settings.0.clone(), 1);
+            self.endpoints.push((adapter, service));
+        }
+        self.settings = Some(settings);
+    }
+
+    fn close(&mut self, desk: &mut Desk<'_>) {
+        self.settings = None;
+        for ((_, on, _), _) in self.endpoints.drain(..) {
+            desk.listen(on, PORT, TOPIC, Ear::Deaf);
+        }
+    }
+
+    fn feed(&mut self, at: usize, input: DatagramInput<'_>, desk: &mut Desk<'_>) {
+        let Some((_, service)) = self.endpoints.get_mut(at) else { return };
+        let mut out = Outbox::default();
+        service.handle(input, desk.now(), &mut out);
+        self.act(at, &out, desk);
+    }
+
+    fn act(&mut self, at: usize, out: &Outbox<DatagramOutput>, desk: &mut Desk<'_>) {
+        let ((interface, on, address), adapter) = (self.endpoints[at].0, at as u8);
+        let header = |to| PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
+        for output in &out.items {
+            match *output {
+                DatagramOutput::Broadcast { bytes } => {
+                    let to = SocketAddrV4::new(desk.broadcast_of(on), PORT);
+                    desk.send(interface, &header(to), out.bytes(bytes));
+                }
+                DatagramOutput::Send { to, bytes } if desk.way_to(*to.ip()).0 == interface => {
+                    desk.send(interface, &header(to), out.bytes(bytes));
+                }
+                DatagramOutput::NotSent { to, why } if at == 0 => {
+                    desk.tell_news(DatagramNews::NotSent(to, why));
+                }
+                // Every adapter broadcasts; the rest is done once for the host.
+                DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
+                DatagramOutput::Resolve { name } => {
+                    let request = FIRST_REQUEST + u32::from(adapter);
+                    desk.notify(HostNotice::NameCall(NameCall::Resolve { request, name, adapter }));
+                }
+                DatagramOutput::Delivered(message) => {
+                    let (from, to, bytes) =
+                        (message.from, message.to, out.bytes(message.data).len());
+                    self.arrived = Some(DatagramNews::Received { from, to, bytes });
+                    desk.notify(HostNotice::NameCall(NameCall::Holds { name: to, adapter }));
+                }
+                DatagramOutput::Discarded(why) => desk.tell_news(DatagramNews::Discarded(why)),
+            }
+        }
+    }
+}
+
+impl Service for MailslotProgram {
+    fn hears(&self, port: u16) -> bool {
+        port == PORT
+    }
+
+    fn takes(&self, port: u16, payload: &[u8]) -> bool {
+        self.hears(port) && addressees(payload).is_some()
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        let address = if heard.broadcast { desk.heard_at(heard)?.2 } else { *heard.to.ip() };
+        let at = self.endpoints.iter().position(|(adapter, _)| adapter.2 == address)?;
+        self.feed(at, DatagramInput::Packet { bytes: heard.bytes, holds: &|_| true }, desk);
+        None
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.endpoints.iter().filter_map(|(_, service)| service.next_deadline()).min()
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        for at in 0..self.endpoints.len() {
+            let mut out = Outbox::default();
+            self.endpoints[at].1.on_deadline(desk.now(), &mut out);
+            self.act(at, &out, desk);
+        }
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        desk.notify(HostNotice::NameCall(NameCall::Settings));
+    }
+
+    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+        self.close(desk);
+    }
+
+    fn moved(&mut self, _: SubnetId, desk: &mut Desk<'_>) {
+        if let Some(settings) = self.settings.take() {
+            self.open(settings, desk);
+        }
+    }
+
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+        let reply = match notice {
+            HostNotice::NameReply(reply) => reply,
+            HostNotice::Netbios(true) => return self.boot(desk),
+            HostNotice::Netbios(false) => return self.close(desk),
+            _ => return,
+        };
+        match *reply {
+            NameReply::Settings { ref scope, node_type, .. } => {
+                let settings = (scope.clone(), node_type);
+                if self.settings.as_ref() != Some(&settings) {
+                    self.open(settings, desk);
+                }
+            }
+            NameReply::Resolved { request, name, ref addresses, group, by_broadcast } => {
+                let Some(at) = request.checked_sub(FIRST_REQUEST) else { return };
+                let holders = NameHolders { addresses, is_group: group, by_broadcast };
+                self.feed(at as usize, DatagramInput::Resolved { name, holders }, desk);
+            }
+            NameReply::Holds { name, held } => {
+                if let Some(news) = self.arrived.take().filter(|_| held || name == NetbiosName::ANY)
+                {
+                    desk.tell_news(news);
+                }
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! What became of the datagrams that steps sent.
+
+use crate::datagram::{DatagramDiscarded, DatagramNotSent};
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::definition::measures;
+use winstorm_scenario::metrics::{Heading, Readings, Watcher};
+use winstorm_sim::{Happening, HostId, News};
+use winstorm_wire::NetbiosName;
+
+measures! {
+    RECEIVED = "datagrams.received", "1", Neither, Nothing,
+        "Messages of `send_datagram` that reached a mailslot: one for each receiver and copy.";
+    NOT_SENT = "datagrams.not_sent", "1", Less, Nothing,
+        "Messages of `send_datagram` that never left: the name was not found, or too many waited.";
+    DISCARDED = "datagrams.discarded", "1", Less, Nothing,
+        "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
+}
+
+/// What a host tells of a datagram.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum DatagramNews {
+    Received { from: NetbiosName, to: NetbiosName, bytes: usize },
+    NotSent(NetbiosName, DatagramNotSent),
+    Discarded(DatagramDiscarded),
+}
+
+impl DatagramNews {
+    /// What the host does, in words.
+    pub(super) fn says(self) -> String {
+        match self {
+            DatagramNews::Received { from, to, bytes } => {
+                format!("receives {bytes} bytes that {} sent to {}", from.text(), in_words(to))
+            }
+            DatagramNews::NotSent(to, why) => {
+                format!("cannot send its datagram to {}: {why}", in_words(to))
+            }
+            DatagramNews::Discarded(why) => format!("throws away what it has received: {why}"),
+        }
+    }
+}
+
+impl News for DatagramNews {}
+
+#[derive(Default)]
+pub(super) struct DatagramWatch {
+    /// By receiver: sender and destination of each message.
+    received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
+    not_sent: usize,
+    discarded: usize,
+}
+
+/// A destination as people write it.
+pub(super) fn in_words(to: NetbiosName) -> String {
+    if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
+}
+
+impl DatagramWatch {
+    /// Sender and destination of all that a host has received.
+    pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
+        self.received.get(&host).map_or(&[], Vec::as_slice)
+    }
+}
+
+impl Watcher for DatagramWatch {
+    fn happened(&mut self, happening: &Happening<'_>) -> Option<String> {
+        let news: &DatagramNews = happening.what.news()?;
+        match *news {
+            DatagramNews::Received { from, to, .. } => {
+                self.received.entry(happening.host).or_default().push((from, to))
+            }
+            DatagramNews::NotSent(..) => self.not_sent += 1,
+            DatagramNews::Discarded(_) => self.discarded += 1,
+        }
+        Some(news.says())
+    }
+
+    fn end(&mut self, _: SimTime, out: &mut Readings) {
+        let received = self.received.values().map(Vec::len).sum();
+        let counts =
+            [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];
+        out.under(Heading::Clients).extend(counts.map(|(measure, n)| measure.count(&[], n as f64)));
+    }
+}

@@ -1,0 +1,155 @@
+//! The step that sends a datagram, and the condition on who received it.
+
+use super::service::MailslotProgram;
+use super::watch::{DatagramNews, DatagramWatch, in_words};
+use winstorm_base::Odds;
+use winstorm_netbios::nbt::model::mute;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::reading::netbt_hosts;
+use winstorm_netbios::nbt::model::targets::lookup_target;
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Spec, key, must, spec};
+use winstorm_scenario::{
+    Build, Condition, Each, HostRef, How, Step, View, Word, odd_one, table_word,
+};
+use winstorm_wire::NetbiosName;
+
+/// The length of a message where the step gives none: about that of a logon request.
+const BYTES_DEFAULT: u64 = 64;
+
+pub(super) static STEPS: &[Word<Step>] = &[table_word(
+    key("send_datagram", Table(&SEND), "A program writes to a mailslot of those who hold a name."),
+    "A workstation looks for a domain controller, or somebody types `net send /domain`: one message on UDP port \
+     138, to a name and not to an address, and nobody says whether it arrived.",
+    send,
+)];
+
+pub(super) static CONDITIONS: &[Word<Condition>] = &[table_word(
+    key(
+        "received_datagrams",
+        Table(&RECEIVED),
+        "Each of these hosts has received so many datagrams.",
+    ),
+    "The message has popped up on these screens, or these domain controllers have heard of the logon.",
+    received,
+)];
+
+static SEND: Spec = spec(
+    "a datagram",
+    &[
+        must("host", Hosts, "Who sends it."),
+        must("to", Text, "A host, a NetBIOS name with its suffix, or * for all on the subnet."),
+        key("bytes", Number(1, 424), "Its length. Over 378 it goes in fragments. Default 64."),
+    ],
+);
+static RECEIVED: Spec = spec(
+    "received datagrams",
+    &[
+        must("hosts", Hosts, "Who receives them."),
+        key("to", Text, "Only those sent to this host or name, or to *."),
+        key("sender", Ref("host"), "Only those of this host."),
+        key("at_least", Number(0, 1 << 32), "Since the run began. Default 1, without `at_most`."),
+        key("at_most", Number(0, 1 << 32), "A broadcast and a directed copy count as two."),
+    ],
+);
+
+/// That a step sends from a computer to a name.
+#[derive(Debug)]
+pub(super) struct PlannedDatagram(NetbiosName, NetbiosName);
+
+/// Which datagrams a condition counts, and where it stands.
+#[derive(Copy, Clone, Debug)]
+struct CountedDatagrams {
+    from: Option<NetbiosName>,
+    to: Option<NetbiosName>,
+    span: Span,
+}
+
+impl CountedDatagrams {
+    fn include(&self, from: NetbiosName, to: NetbiosName) -> bool {
+        self.from.is_none_or(|own| own.base() == from.base()) && self.to.is_none_or(|own| own == to)
+    }
+}
+
+/// What nobody sends nobody receives: an expectation about it would say nothing.
+pub(super) fn check(build: &mut Build<'_>) {
+    for counted in std::mem::take(build.plan.parts.of_mut::<CountedDatagrams>()) {
+        let mut planned = build.plan.parts.of().iter();
+        if !planned.any(|&PlannedDatagram(from, to)| counted.include(from, to)) {
+            let hint = "add a step with `send_datagram`, or count others";
+            build.out.refuse(counted.span, "no step sends such a datagram", hint);
+        }
+    }
+}
+
+fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let hosts = netbt_hosts(build, table.get("host")?);
+    let to = destination(build, table.get("to")?)?;
+    let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
+    for &host in &hosts {
+        let from = build.plan.identity(host).ok()?.computer;
+        build.plan.parts.of_mut().push(PlannedDatagram(from, to));
+    }
+    let (who, sends) =
+        (build.words().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
+    let says = format!("{who} {sends} a datagram of {} bytes to {}", message.len(), in_words(to));
+    Some(Step::at_each(&hosts, says, mute, move |host, stage| {
+        if mute(host, stage.world).is_none() {
+            stage.world.with(host.id(), stage.sched, |program: &mut MailslotProgram, desk| {
+                program.send(to, &message, desk);
+            });
+        }
+    }))
+}
+
+fn received(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let hosts = netbt_hosts(build, table.get("hosts")?);
+    let to = table.optional("to", |node| destination(build, node))?;
+    let sender = table.optional("sender", |node| build.host(node))?;
+    let from = sender.and_then(|host| Some(build.plan.identity(host).ok()?.computer));
+    let counted = CountedDatagrams { from, to, span: table.span_or("to", table.start()) };
+    build.plan.parts.of_mut().push(counted);
+    let mut within = build.count_range(table, ["at_least", "at_most"], false);
+    if within.is_open() {
+        within.at_least = Some(1);
+    }
+    let words = build.words();
+    let says = format!(
+        "datagrams{}{} received by {}: {}{}",
+        sender.map_or(String::new(), |host| format!(" from {}", words.host(host))),
+        to.map_or(String::new(), |to| format!(" to {}", in_words(to))),
+        words.hosts(&hosts),
+        within.in_words(", ", |n| n.to_string()),
+        if hosts.len() > 1 { " each" } else { "" },
+    );
+    let count = move |host: HostRef, view: &View<'_>| {
+        let all = view.seen::<DatagramWatch>().map_or(&[][..], |seen| seen.received_by(host.id()));
+        all.iter().filter(|(from, to)| counted.include(*from, *to)).count() as u64
+    };
+    let all = hosts.clone();
+    let found = move |view: &View<'_>| {
+        let host = odd_one(&all, |host| within.holds(count(host, view)))?;
+        Some(format!("{} has received {}", view.plan.name_of(host), count(host, view)))
+    };
+    let each = Each {
+        hosts: hosts.clone(),
+        at_least: Odds { numerator: 1, denominator: 1 },
+        concerns: |what| what.news::<DatagramNews>().is_some(),
+        holds: Box::new(move |host, view| within.holds(count(host, view))),
+        found: Box::new(found),
+    };
+    Some(Condition::new(says, hosts, How::Each(each)))
+}
+
+fn destination(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
+    if node.text()? == "*" {
+        return Some(NetbiosName::ANY);
+    }
+    let target = lookup_target(build, node)?;
+    if target.resource.is_some() {
+        let message = "nobody reads mailslots at the network name of a cluster";
+        build.out.refuse(node.span, message, "send to one of its nodes");
+    }
+    Some(target.name)
+}

@@ -1,0 +1,138 @@
+//! Datagrams, browser frames (MS-BRWS 2.2) and the sessions that fetch lists, in words.
+
+use crate::wire::browse::{BrowseFrame, ServerType, name_of, peek_frame};
+use crate::wire::session::SessionPacket;
+use crate::wire::smb::SmbMessage;
+use crate::wire::{datagram, session, smb};
+use winstorm_base::figures::some_of;
+use winstorm_base::{SimDuration, word_of};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::PacketWords;
+use winstorm_sim::net::PacketHeader;
+use winstorm_wire::{NetbiosName, Suffix};
+
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+    if header.has_port(session::PORT) {
+        return Some(of_session(payload));
+    }
+    header.has_port(datagram::PORT).then(|| {
+        match (peek_frame(payload), datagram::peek_destination(payload)) {
+            (Some((to, frame)), _) => of_frame(header, to, frame),
+            (None, Some((to, data))) => {
+                let says = format!("a datagram of {} bytes for {to}", data.len());
+                PacketWords { about: vec![to.to_string()], ..PacketWords::new("datagram", says) }
+            }
+            (None, None) => {
+                PacketWords::new("datagram", "a fragment of a datagram, or an error about one")
+            }
+        }
+    })
+}
+
+fn of_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> PacketWords {
+    let text = |name: &[u8]| name_of(name, Suffix::WORKSTATION).text().to_string();
+    let (domain, ms) = (to.text().to_string(), |ms: u32| SimDuration::from_millis(ms.into()));
+    let (mut about, mut transaction) = (domain.clone(), None);
+    let asked = |client: std::net::SocketAddrV4, token| {
+        Some(u64::from(client.ip().to_bits()) << 32 | u64::from(token))
+    };
+    let says = match frame {
+        BrowseFrame::HostAnnouncement(it) => {
+            about = text(it.name.text());
+            match it.server_type == ServerType::NONE {
+                true => format!("an announcement that {about} leaves {domain}"),
+                false => format!(
+                    "an announcement of {about} in {domain}, the next in {}",
+                    ms(it.period_ms)
+                ),
+            }
+        }
+        BrowseFrame::LocalMasterAnnouncement(it) => {
+            format!("an announcement of {} as master of {domain}", text(it.name.text()))
+        }
+        BrowseFrame::DomainAnnouncement(it) => {
+            about = text(it.name.text());
+            format!("an announcement of the domain {about}")
+        }
+        BrowseFrame::LanManAnnouncement { name, .. } => {
+            format!("a LAN Manager announcement of {}", text(name))
+        }
+        BrowseFrame::AnnouncementRequest { .. } => format!("a request that {to} announce itself"),
+        BrowseFrame::RequestElection(it) if it.criteria.0 == 0 => {
+            format!("a call for an election of {domain}")
+        }
+        BrowseFrame::RequestElection(it) => {
+            format!(
+                "an election frame of {domain}: criteria {:#010x}, uptime {}",
+                it.criteria.0,
+                ms(it.uptime_ms)
+            )
+        }
+        BrowseFrame::GetBackupListRequest { token, .. } => {
+            transaction = asked(header.source, token);
+            format!("a request for the browsers of {domain}")
+        }
+        BrowseFrame::GetBackupListResponse { token, names } => {
+            transaction = asked(header.destination, token);
+            format!("a list of browsers: {}", some_of(names.iter().map(text)))
+        }
+        BrowseFrame::BecomeBackup { name } => {
+            format!("an order that {} become a backup of {domain}", text(name))
+        }
+        BrowseFrame::MasterAnnouncement { name } => {
+            format!("word that {} is a local master", text(name))
+        }
+        BrowseFrame::ResetState { options } => {
+            format!("an order to reset its browser, options {options}")
+        }
+    };
+    PacketWords {
+        about: vec![about],
+        transaction,
+        ..PacketWords::new(
+            word_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
+            says,
+        )
+    }
+}
+
+fn of_session(payload: &[u8]) -> PacketWords {
+    let part = || {
+        PacketWords::new("browse list", format!("{} bytes of a long browse list", payload.len()))
+    };
+    let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return part() };
+    let header = match packet {
+        SessionPacket::Request([called, _]) => {
+            return PacketWords::new(
+                "session request",
+                format!("a request for a session with {}", called.0),
+            );
+        }
+        SessionPacket::Accepted => {
+            return PacketWords::new("session accepted", "its consent to the session");
+        }
+        SessionPacket::Refused(code) => {
+            return PacketWords::new(
+                "session refused",
+                format!("a refusal of the session, code {code:#x}"),
+            );
+        }
+        SessionPacket::KeepAlive => return PacketWords::routine("keep-alive", "a keep-alive"),
+        SessionPacket::Message(bytes) => match SmbMessage::decode(bytes) {
+            Ok(message) => message.header,
+            Err(_) => return part(),
+        },
+    };
+    let command = match header.command {
+        smb::TRANSACTION => "browse list",
+        smb::NEGOTIATE => "negotiate",
+        smb::SESSION_SETUP => "session setup",
+        smb::TREE_CONNECT => "tree connect",
+        smb::TREE_DISCONNECT => "tree disconnect",
+        smb::LOGOFF => "logoff",
+        _ => "other",
+    };
+    let label = format!("{command} {}", if header.is_reply { "reply" } else { "request" });
+    let error = (header.status != 0).then(|| format!(" with error {:#x}", header.status));
+    PacketWords::new(&label, format!("an SMB {label}{}", error.unwrap_or_default()))
+}

@@ -1,0 +1,101 @@
+//! What a host's registry says of its browser. It counts like the scenario's keys and gives way to them.
+
+use super::plan::BrowserPlan;
+use crate::{BrowserConfig, BrowserProfile, MaintainServerList};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use winstorm_base::SimDuration;
+use winstorm_registry::Registry;
+use winstorm_registry::services::browser;
+use winstorm_registry::services::browser::{
+    AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS, WrittenSwitch,
+};
+use winstorm_scenario::{Build, Values, known_key};
+
+/// Seconds of the two periodicities (Q134985); a master keeps its milliseconds in 31 bits.
+const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
+const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
+
+/// A value that has no effect: its key, its name, and why.
+type IdleValue = (&'static str, &'static str, String);
+
+/// The settings that the service starts with.
+pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
+    match registry.filter(|_| !plan.config.profile.nmbd) {
+        Some(registry) => {
+            Arc::new(BrowserConfig { profile: read(plan, registry).0, ..*plan.config })
+        }
+        None => plan.config.clone(),
+    }
+}
+
+/// Remarks what has no effect of these values.
+pub(super) fn check_values(build: &mut Build<'_>, plan: &BrowserPlan, said: &Values<'_>) {
+    build.unusable(said.origin, &browser::read(&said.registry).mistakes);
+    READS.iter().for_each(|service| build.unread(said, service));
+    for (key, name, why) in read(plan, &said.registry).1 {
+        let remark =
+            build.at_value(said.origin, &known_key(key), name, format!("`{name}` has no effect"));
+        build.out.remark(remark.hint(why));
+    }
+}
+
+fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IdleValue>) {
+    let (mut profile, mut passed) = (plan.config.profile.clone(), Vec::new());
+    macro_rules! take {
+        ($key:ident, $of:ident: $($name:ident => $field:ident = $value:expr;)*) => {$(
+            match $value {
+                None => {}
+                Some(_) if plan.keys.iter().any(|key| key == stringify!($field)) => {
+                    passed.push(($key, $of::$name, format!("`{}` goes before it", stringify!($field))));
+                }
+                Some(Err(why)) => passed.push(($key, $of::$name, why)),
+                Some(Ok(value)) => profile.$field = value,
+            }
+        )*};
+    }
+    let (browser, server) = browser::read(registry).is;
+    let secs = |value, allowed| time(value, allowed, SimDuration::from_secs);
+    take! { PARAMETERS, BrowserParameters:
+        MAINTAIN_SERVER_LIST => maintain_server_list = browser.maintain_server_list.map(keeps_list).map(Ok);
+        IS_DOMAIN_MASTER => preferred_master = browser.is_domain_master.map(is_preferred);
+        MASTER_PERIODICITY => master_periodicity = secs(browser.master_periodicity, MASTER_PERIODS);
+        BACKUP_PERIODICITY => backup_periodicity = secs(browser.backup_periodicity, BACKUP_PERIODS);
+    }
+    take! { SERVER_PARAMETERS, AnnounceParameters:
+        ANNOUNCE => announce = secs(server.announce, 1..=65_535);
+        ANNOUNCE_DELTA => announce_delta = time(server.announce_delta, 0..=65_535, SimDuration::from_millis);
+        LM_ANNOUNCE => lm_announce = server.lm_announce.map(Ok);
+        HIDDEN => hidden = server.hidden.map(Ok);
+        COMMENT => comment = server.comment.map(Ok);
+    }
+    (profile, passed)
+}
+
+fn keeps_list(said: WrittenSwitch) -> MaintainServerList {
+    match said {
+        WrittenSwitch::Yes => MaintainServerList::Yes,
+        WrittenSwitch::No => MaintainServerList::No,
+        WrittenSwitch::Auto => MaintainServerList::Auto,
+    }
+}
+
+/// Setup writes False on a PDC too, which is preferred all the same (MS-BRWS 3.3.3).
+fn is_preferred(said: WrittenSwitch) -> Result<Option<bool>, String> {
+    match said {
+        WrittenSwitch::Yes => Ok(Some(true)),
+        WrittenSwitch::No => Ok(None),
+        WrittenSwitch::Auto => Err("write True or False".into()),
+    }
+}
+
+fn time(
+    value: Option<u32>,
+    allowed: RangeInclusive<u32>,
+    unit: fn(u64) -> SimDuration,
+) -> Option<Result<SimDuration, String>> {
+    value.map(|value| match allowed.contains(&value) {
+        true => Ok(unit(value.into())),
+        false => Err(format!("{value} is not from {} to {}", allowed.start(), allowed.end())),
+    })
+}

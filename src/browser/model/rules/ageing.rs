@@ -1,0 +1,92 @@
+//! A master lists a server for three of the periods that its last announcement named (Q102878).
+//!
+//! The two rules leave a period of room either way, for nmbd's slow loop: an entry
+//! stays for two periods, and is gone after four. What was fetched from other browsers is not judged.
+
+use super::breach::{BrowserBreach, BrowserRule};
+use crate::model::news::BrowserId;
+use crate::model::service::list_as_master;
+use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime, earliest};
+use winstorm_scenario::HostRef;
+use winstorm_sim::{HostId, World};
+use winstorm_wire::NetbiosName;
+
+const PERIODS_MIN: u64 = 2;
+const PERIODS_MAX: u64 = 4;
+/// A shorter period leaves too little room: nmbd needs some idle turns of ten seconds to show a change.
+const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
+
+#[derive(Default)]
+pub(super) struct ListAges {
+    /// By master and server: when the last announcement came, and its period.
+    heard: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
+    /// No entry is overdue before this.
+    due: Option<SimTime>,
+}
+
+fn gone_by(&(heard, period): &(SimTime, SimDuration)) -> SimTime {
+    heard + period * PERIODS_MAX
+}
+
+impl ListAges {
+    pub(super) fn announced(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        name: NetbiosName,
+        period: SimDuration,
+    ) {
+        let servers = self.heard.entry(id).or_default();
+        if period < PERIOD_MIN {
+            servers.remove(&name);
+        } else {
+            servers.insert(name, (at, period));
+            self.due = earliest(&[self.due, Some(gone_by(&(at, period)))]);
+        }
+    }
+
+    /// A host has another role, or stands still: nothing is asked of what it has heard so far.
+    pub(super) fn forget(&mut self, host: HostId) {
+        self.heard.extract_if((host, 0)..=(host, u8::MAX), |_, _| true).for_each(drop);
+    }
+
+    pub(super) fn dropped(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        name: NetbiosName,
+        world: &World,
+    ) -> Option<BrowserBreach> {
+        let (heard, period) = self.heard.get_mut(&id)?.remove(&name)?;
+        // A master that is reset empties its list before it tells of its new role.
+        (at < heard + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
+            let deed = format!(
+                "drops {} from its list only {} after it announced itself with a period of {period}",
+                name.text(),
+                at.since(heard)
+            );
+            BrowserBreach::new(BrowserRule::AnnouncedServersStay, at, HostRef(id.0.0), deed)
+        })
+    }
+
+    pub(super) fn judge(&mut self, now: SimTime, world: &World, found: &mut Vec<BrowserBreach>) {
+        if self.due.is_none_or(|due| now < due) {
+            return;
+        }
+        for (&id, servers) in &mut self.heard {
+            for (name, last) in servers.extract_if(.., |_, last| gone_by(last) <= now) {
+                let entry = list_as_master(id, world).and_then(|list| list.get(name));
+                if entry.is_some_and(|entry| entry.is_local()) {
+                    let (rule, (heard, period)) = (BrowserRule::SilentServersGo, last);
+                    let deed = format!(
+                        "still lists {}, which last announced itself at {heard} with a period of {period}",
+                        name.text()
+                    );
+                    found.push(BrowserBreach::new(rule, gone_by(&last), HostRef(id.0.0), deed));
+                }
+            }
+        }
+        self.due = self.heard.values().flat_map(BTreeMap::values).map(gone_by).min();
+    }
+}

@@ -1,0 +1,79 @@
+//! The 1D name goes with the role: a master that steps down releases it (MS-BRWS 3.3.5.8).
+//!
+//! That a winner is refused the name breaks nothing if a master lives that has not heard the election
+//! (Q143153). It does if the refusal comes from a host that had stepped down before the winner asked.
+
+use super::breach::{BrowserBreach, BrowserRule};
+use crate::model::news::{BrowserId, BrowserPost};
+use crate::model::plan::BrowserPlanExt;
+use crate::{BrowserRole, ElectionTurn};
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::World;
+use winstorm_sim::net::InterfaceId;
+use winstorm_wire::Suffix;
+
+/// All browsers that have won an election since they started.
+#[derive(Default)]
+pub(super) struct PastWinners(BTreeMap<BrowserId, Tenure>);
+
+#[derive(Copy, Clone)]
+enum Tenure {
+    /// It has won at this time, and asks for the name.
+    Won(SimTime),
+    Master,
+    SteppedDown(SimTime, InterfaceId),
+}
+
+impl PastWinners {
+    pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserPost>) {
+        match (post.filter(|post| post.role != BrowserRole::NonBrowser), self.0.get_mut(&id)) {
+            // An nmbd that stops releases nothing (measured).
+            (None, _) => _ = self.0.remove(&id),
+            (Some(post), Some(tenure)) if post.is_master() => *tenure = Tenure::Master,
+            (Some(post), Some(tenure @ Tenure::Master)) => {
+                *tenure = Tenure::SteppedDown(at, post.interface)
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn turn(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        turn: ElectionTurn,
+        plan: &Plan,
+        world: &World,
+    ) -> Option<BrowserBreach> {
+        match (turn, self.0.get(&id)) {
+            (ElectionTurn::Won, Some(Tenure::Master)) => {}
+            (ElectionTurn::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
+            (ElectionTurn::Refused(by), Some(&Tenure::Won(won))) => {
+                let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
+                let deed = format!(
+                    "refuses {} to {}, the winner of the election, though it is no master since {since}",
+                    plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
+                    plan.name_of(HostRef(id.0.0)),
+                );
+                let breach = BrowserBreach::new(BrowserRule::NameGoesWithRole, at, loser, deed);
+                return (since < won).then_some(breach);
+            }
+            _ => {}
+        }
+        None
+    }
+
+    /// Who has stepped down at this interface and when, unless another of its adapters may have the name.
+    fn stepped_down(&self, interface: InterfaceId) -> Option<(HostRef, SimTime)> {
+        let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
+            Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),
+            _ => None,
+        })?;
+        let mut adapters = self.0.range((host, 0)..=(host, u8::MAX));
+        adapters
+            .all(|it| matches!(it.1, Tenure::SteppedDown(..)))
+            .then_some((HostRef(host.0), since))
+    }
+}

@@ -1,0 +1,79 @@
+//! The streams of port 139, between the numbers of the machine and those of the host's TCP. One that a peer
+//! has opened has the same number in both.
+
+use super::news::SessionBytes;
+use crate::fetch::{FIRST_OWN_STREAM, SessionEvent};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_sim::Desk;
+use winstorm_sim::net::{StreamEvent, TcpStreamId};
+
+#[derive(Default, Debug)]
+pub(super) struct SessionStreams {
+    /// Those that the machine has opened: one for each browser that it fetches from.
+    own: Vec<(u32, TcpStreamId)>,
+    /// Those that failed at once, which the machine has yet to learn.
+    pub broken: Vec<u32>,
+}
+
+impl SessionStreams {
+    pub(super) fn connect(
+        &mut self,
+        stream: u32,
+        from: Ipv4Addr,
+        to: SocketAddrV4,
+        desk: &mut Desk<'_>,
+    ) {
+        match desk.connect(from, to) {
+            Some(id) => self.own.push((stream, id)),
+            None => self.broken.push(stream),
+        }
+    }
+
+    pub(super) fn send(&mut self, stream: u32, bytes: &[u8], desk: &mut Desk<'_>) {
+        if self.id_of(stream).is_some_and(|id| desk.stream_send(id, bytes)) {
+            return desk.tell_news(SessionBytes(bytes.len()));
+        }
+        self.forget(stream);
+        self.broken.push(stream);
+    }
+
+    pub(super) fn close(&mut self, stream: u32, desk: &mut Desk<'_>) {
+        self.id_of(stream).into_iter().for_each(|id| desk.stream_close(id));
+        self.forget(stream);
+    }
+
+    /// An event as the machine takes it.
+    pub(super) fn happened<'a>(
+        &mut self,
+        id: TcpStreamId,
+        event: &'a StreamEvent,
+        desk: &Desk<'_>,
+    ) -> (u32, SessionEvent<'a>) {
+        let stream = self.own.iter().find(|own| own.1 == id).map_or(id.0, |own| own.0);
+        let event = match event {
+            StreamEvent::Opened(..) => {
+                let adapter = desk.adapters().position(|it| Some(it.2) == desk.stream_address(id));
+                SessionEvent::Accepted { adapter: adapter.unwrap_or(0) as u8 }
+            }
+            StreamEvent::Connected => SessionEvent::Connected,
+            StreamEvent::Data(bytes) => SessionEvent::Data(bytes),
+            StreamEvent::Refused
+            | StreamEvent::Closed
+            | StreamEvent::Reset
+            | StreamEvent::TimedOut => {
+                self.forget(stream);
+                SessionEvent::Closed
+            }
+        };
+        (stream, event)
+    }
+
+    fn id_of(&self, stream: u32) -> Option<TcpStreamId> {
+        let own = || self.own.iter().find(|own| own.0 == stream).map(|own| own.1);
+        if stream < FIRST_OWN_STREAM { Some(TcpStreamId(stream)) } else { own() }
+    }
+
+    fn forget(&mut self, stream: u32) {
+        self.own.retain(|own| own.0 != stream);
+    }
+}

@@ -1,0 +1,220 @@
+//! How the key `browser` of a host is read, explained and installed.
+
+use super::plan::{BrowserPlan, BrowserPlanExt, Browses};
+use super::registry::{check_values, configured};
+use super::service::BrowserService;
+use super::words::{KEYS, PARAMETERS};
+use super::{ports, targets};
+use crate::wire::browse::FrameKind;
+use crate::{
+    BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, ElectionCause, MaintainServerList,
+};
+use std::sync::Arc;
+use winstorm_base::Worded;
+use winstorm_netbios::nbt::model::plan::{MoreNames, NbtPlanExt};
+use winstorm_netbios::nbt::model::promised::Given;
+use winstorm_netbios::nbt::model::reading::needs_netbt;
+use winstorm_netbios::nbt::{NameUse, Role};
+use winstorm_registry::Registry;
+use winstorm_registry::services::browser::READS;
+use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::grammar::Brought;
+use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::parameters::set_parameters;
+use winstorm_scenario::{
+    Build, Explained, FaultPlan, HostProfile, HostRef, HostTarget, IdleService, IfOwn, Plan,
+    RawWorld, ReadPass, Setup, Sort, Values, WorldPlan, amounts, changes,
+};
+use winstorm_wire::{NameError, NetbiosName, Suffix};
+
+/// What all hosts with the service are called.
+const ALL: &str = "browsers";
+
+pub(super) struct BrowserSetup;
+
+impl Setup for BrowserSetup {
+    fn keys(&self) -> &'static [Brought] {
+        KEYS
+    }
+
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+        if pass != ReadPass::Settings {
+            return;
+        }
+        for (host, entry) in build.first_hosts() {
+            if entry.get("browser").is_some() && entry.switch("browser") != Some(false) {
+                needs_netbt(build, host, entry.span("browser"));
+                let plan = read(&build.plan, host, entry.inner("browser"));
+                for service in &READS {
+                    check_values(build, &plan, &build.service_values(host, service.name));
+                }
+                build.plan.set_part_of_group(host, Arc::new(plan));
+            }
+        }
+        Vec::from_iter(build.plan.browsers())
+            .into_iter()
+            .for_each(|host| plan_names(&mut build.plan, host));
+    }
+
+    fn is_in(&self, plan: &Plan) -> bool {
+        plan.browsers().next().is_some()
+    }
+
+    fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
+        const WORDS: &[&str] =
+            &[ALL, targets::ROLES[0].0, targets::ROLES[1].0, targets::ROLES[2].0];
+        if plan.browsers().next().is_some() { WORDS } else { &[] }
+    }
+
+    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+        if let Some(target) = targets::by_role(build, text, span) {
+            if target.is_some() {
+                build.out.refuse(span, "nobody is elected before the run", "name the hosts");
+            }
+            return Some(None);
+        }
+        (text == ALL).then(|| Some(build.plan.browsers().collect()))
+    }
+
+    fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+        targets::by_role(build, text, span)
+    }
+
+    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+        sort == Sort::Host
+            && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
+    }
+
+    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+        let why = match plan.browser_of(host) {
+            None => "the host takes no part in browsing; add `browser = true`",
+            Some(own) if own.config.profile.nmbd => {
+                "nmbd reads no registry: use the keys of `browser`"
+            }
+            Some(_) => return Vec::new(),
+        };
+        READS.iter().map(|service| (service.name, why)).collect()
+    }
+
+    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {
+        if let Some(plan) = hosts.iter().find_map(|&host| build.plan.browser_of(host).cloned()) {
+            check_values(build, &plan, written);
+        }
+    }
+
+    fn measured(&self, plan: &WorldPlan, word: &str, _: Option<&str>) -> Option<Vec<String>> {
+        let words = match word {
+            "CAUSE" => ElectionCause::WORDS,
+            "FRAME" => FrameKind::WORDS,
+            "SUBNET" => return Some(plan.subnets.iter().map(|it| it.name.clone()).collect()),
+            _ => return None,
+        };
+        Some(words.iter().map(ToString::to_string).collect())
+    }
+
+    fn lacks(&self, plan: &Plan, needs: Needs, _: &[&FaultPlan]) -> Option<&'static str> {
+        match needs {
+            Needs::Lists if !self.is_in(plan) => Some("no host has `browser`"),
+            Needs::ListRequests if plan.facts::<Browses>().next().is_none() => {
+                Some("nobody asks for a list: add a step `browse`, or a workload `browsing`")
+            }
+            _ => None,
+        }
+    }
+
+    fn explain(&self, plan: &Plan, said: &mut Explained) {
+        let rows = plan.by_group().filter_map(|(host, hosts)| {
+            let who = if hosts.len() > 1 { &plan.group_of(host).template } else { &hosts[0].name };
+            let own = plan.browser_of(host)?;
+            Some(vec![who.clone(), own.config.domain.text(), in_words(plan, host, own)])
+        });
+        said.behind_hosts.push(("browsers", rows.collect()));
+    }
+
+    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+        let plan = raw.plan;
+        for (host, own) in plan.host_refs().filter_map(|h| Some((h, plan.browser_of(h)?.clone()))) {
+            ports::open_ports(raw.world);
+            raw.world.add_streams(host.id(), plan.group_of(host).hardware().tcp);
+            let service = BrowserService::new(own, plan.name_of(host), plan.listed_as(host));
+            raw.world.add_service(host.id(), Box::new(service));
+        }
+        Ok(())
+    }
+}
+
+fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
+    let in_domain = plan.nbt_of(host).map(|nbt| nbt.role).unwrap_or_default();
+    let role = match in_domain {
+        _ if table.is_on("domain_master") => DomainRole::PrimaryController,
+        Role::Minimal | Role::Workstation => DomainRole::Workstation,
+        Role::Server => DomainRole::Server,
+        Role::BackupController => DomainRole::BackupController,
+        Role::PrimaryController => DomainRole::PrimaryController,
+    };
+    let (version, service_pack) = version_of(plan.group_of(host).profile);
+    let mut profile = BrowserProfile::new(version, service_pack, role);
+    if let HostProfile::Later(later) = plan.group_of(host).profile {
+        profile.os_version = later.version;
+    }
+    let changed = set_parameters(&PARAMETERS, &mut profile, table);
+    if in_domain == Role::Minimal {
+        // Without a server there is nothing to announce, and nothing to hand a list out (Q134304).
+        (profile.hidden, profile.maintain_server_list) = (true, MaintainServerList::No);
+    }
+    let config = Arc::new(BrowserConfig { profile, domain: plan.workgroup_of(host) });
+    let keys = table.entries.iter().map(|entry| entry.key.clone()).collect();
+    BrowserPlan { config, role, keys, changed }
+}
+
+/// Tells NetBT's part of the plan which names a browser brings.
+fn plan_names(plan: &mut WorldPlan, host: HostRef) {
+    let domain = plan.workgroup_of(host);
+    let of_masters =
+        [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
+    plan.parts.of_mut().extend(of_masters.map(|(name, group)| Given(name, group, Ok(host))));
+    // Samba's domain master need not be a controller, who has the name anyway.
+    let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
+    if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {
+        let more = &mut plan.parts.of_mut::<MoreNames>()[host.index()];
+        more.extra.push((domain.with_suffix(Suffix::DOMAIN_MASTER), NameUse::Unique));
+    }
+}
+
+fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
+    match profile {
+        HostProfile::Wfw => (BrowserVersion::Wfw, 0),
+        HostProfile::W95 => (BrowserVersion::W95, 0),
+        HostProfile::W98 => (BrowserVersion::W98, 0),
+        HostProfile::Nt35 { sp } => (BrowserVersion::Nt35, sp),
+        HostProfile::Nt351 { sp } => (BrowserVersion::Nt351, sp),
+        HostProfile::Nt40 { sp } => (BrowserVersion::Nt40, sp),
+        HostProfile::W2k => (BrowserVersion::W2k, 0),
+        HostProfile::Later(later) if later.is_server() => (BrowserVersion::W2k3, 0),
+        HostProfile::Xp | HostProfile::Later(_) => (BrowserVersion::Xp, 0),
+        HostProfile::W2k3 => (BrowserVersion::W2k3, 0),
+        HostProfile::Samba => (BrowserVersion::Samba, 0),
+    }
+}
+
+/// The service as it first starts, with what the host's registry says.
+fn in_words(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
+    let mut registry = Registry::with_hives();
+    for file in &plan.group_of(host).registry {
+        registry.apply(&file.contents);
+    }
+    let profile = &configured(own, Some(&registry)).profile;
+    let stands = |what| format!("{what}, os level {}", profile.os_level);
+    let part = match profile.maintain_server_list {
+        MaintainServerList::No => "never a browser".to_string(),
+        _ if own.role == DomainRole::PrimaryController => stands("domain master"),
+        _ if profile.preferred_master == Some(true) => stands("preferred master"),
+        MaintainServerList::Yes if !profile.nmbd => stands("backup or master"),
+        MaintainServerList::Yes | MaintainServerList::Auto => stands("potential browser"),
+    };
+    let line = match profile.hidden {
+        true => format!("{part}, hidden"),
+        false => format!("{part}, announces itself every {}", amounts::time(profile.announce)),
+    };
+    changes("", &own.changed).into_iter().fold(line, |line, more| format!("{line}\n{more}"))
+}

@@ -1,0 +1,208 @@
+//! What administrators do with browsers, how people ask for lists, and a probe of their lengths.
+
+use super::news::BrowserPost;
+use super::plan::{BrowserPlanExt, Browses};
+use super::service::{BrowserService, lists, posts};
+use super::targets::{browsers_in, group, named_browsers};
+use crate::wire::browse::{RESET_CLEAR_ALL, RESET_STOP_MASTER};
+use crate::{BrowserInput, BrowserRole, ListKind};
+use winstorm_base::Stream;
+use winstorm_scenario::document::{Item, Table};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::{
+    Build, HostRef, Next, Probe, Source, Stage, Step, Word, WorkPace, Workload, away, table_word,
+    word,
+};
+use winstorm_sim::{Desk, World};
+use winstorm_wire::NetbiosName;
+
+pub(super) static STEPS: &[Word<Step>] = &[
+    table_word(
+        key("browse", Table(&ONCE), "Hosts ask for the list of servers."),
+        "Somebody opens the Network Neighborhood, or types `net view`, once.",
+        |build, table| {
+            let (hosts, domain, says) = request(build, table, "host")?;
+            let step =
+                Step::at_each(&hosts, says, away, move |host, stage| browse(host, domain, stage));
+            Some(step.tells(Browses(hosts)))
+        },
+    ),
+    word(
+        key("force_election", Hosts, "Hosts call for a browser election on their subnets."),
+        "An administrator who does not like the master types `browstat elect`, or `smbcontrol nmbd force-election`.",
+        |build, entry| {
+            at_browsers(
+                build,
+                &entry.node,
+                "an election is forced",
+                |_| None,
+                |service, desk| {
+                    service.tell(BrowserInput::ForceElection, desk);
+                },
+            )
+        },
+    ),
+    word(
+        key("stop_browser", Hosts, "Stops the browser until it or its host is started again."),
+        "`net stop browser`: the machine keeps no list and stands in no election, and goes on announcing itself.",
+        |build, entry| {
+            let idle =
+                |it: &BrowserPost| (it.role == BrowserRole::NonBrowser).then_some("is no browser");
+            at_browsers(build, &entry.node, "the browser is stopped", idle, |service, desk| {
+                service.tell(BrowserInput::Runs(false), desk);
+            })
+        },
+    ),
+    word(
+        key("start_browser", Hosts, "Starts the browser, which reads its registry anew."),
+        "`net start browser`, such as after MaintainServerList or IsDomainMaster was changed.",
+        |build, entry| {
+            let idle = |it: &BrowserPost| {
+                (it.role != BrowserRole::NonBrowser).then_some("runs it already")
+            };
+            at_browsers(build, &entry.node, "the browser is started", idle, BrowserService::start)
+        },
+    ),
+    table_word(
+        key("reset_browser", Table(&RESET), "A host tells browsers to step down."),
+        "An administrator types `browstat tickle` to be rid of a master, or of a list that is wrong.",
+        reset,
+    ),
+];
+
+pub(super) static WORKLOADS: &[Word<Workload>] = &[table_word(
+    key("browsing", Table(&BROWSING), "Hosts ask for the list of servers, again and again."),
+    "People look for a share or a printer in the Network Neighborhood. One who finds no master forces an election.",
+    |build, table| {
+        let (pace, request) = (WorkPace::read(build, table), request(build, table, "hosts"));
+        let (pace, (hosts, domain, says)) = (pace?, request?);
+        let of = table.text("domain").map_or(String::new(), |name| format!(", domain = {name:?}"));
+        let work = move |host, stage: &mut Stage<'_>, stream: &mut Stream| {
+            if stage.now() >= pace.until {
+                return Next::default();
+            }
+            browse(host, domain, stage);
+            let keys = |host: &str| format!("browse = {{ host = {host:?}{of} }}");
+            stage.as_if("step", stage.now(), host, keys);
+            Next { back: None, after: Some(pace.gap(stream)) }
+        };
+        let says = format!("{says}, {}", pace.in_words());
+        let first = move |stream: &mut Stream| pace.first(stream);
+        Some(Workload::new(says, hosts.clone(), first, Some(Box::new(work))).tells(Browses(hosts)))
+    },
+)];
+
+pub(super) static PROBES: &[Word<Probe>] = &[word(
+    key(
+        "browse_list",
+        Hosts,
+        "Servers in the list of each of these browsers; of several lists, the longest.",
+    ),
+    "What `browstat view` counts at one browser after the other, to find where a list gets stuck.",
+    |build, entry| {
+        let hosts = named_browsers(build, &entry.node)?;
+        let says = format!("servers in the browse list of {}", build.words().hosts(&hosts));
+        let lines = hosts.iter().map(|&host| build.plan.name_of(host).to_string()).collect();
+        let look = Source::World(Box::new(move |_, world| {
+            let length =
+                |&host| lists(host, ListKind::Servers, world).map(|it| it.entries().len()).max();
+            hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
+        }));
+        Some(Probe { lines, ..Probe::new(says, "servers", look) })
+    },
+)];
+
+const DOMAIN: Key =
+    key("domain", Ref("domain"), "Whose list. Default: that of the host's own domain.");
+static ONCE: Spec =
+    spec("a request for a browse list", &[must("host", Hosts, "Who asks."), DOMAIN]);
+static BROWSING: Spec = Spec {
+    more: WorkPace::KEYS,
+    ..spec("a browsing workload", &[must("hosts", Hosts, "Who asks."), DOMAIN])
+};
+static RESET: Spec = spec(
+    "a reset of browsers",
+    &[
+        must("from", Hosts, "Who sends the frame."),
+        key("to", Ref("host"), "To which browser. Default: to all of the subnet."),
+        key(
+            "what",
+            Word(&["stop-master", "clear-all"]),
+            "Default stop-master; clear-all ends backups too.",
+        ),
+    ],
+);
+
+/// Who asks for the list of which domain, and that in words.
+fn request(
+    build: &mut Build<'_>,
+    table: &Table,
+    who: &str,
+) -> Option<(Vec<HostRef>, Option<NetbiosName>, String)> {
+    let hosts = named_browsers(build, table.get(who)?);
+    let (domain, hosts) = (table.optional("domain", |node| group(build, node))?, hosts?);
+    let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
+    let ask = if hosts.len() == 1 { "asks" } else { "ask" };
+    let says = format!("{} {ask} for the browse list{of}", build.words().hosts(&hosts));
+    Some((hosts, domain, says))
+}
+
+fn browse(host: HostRef, domain: Option<NetbiosName>, stage: &mut Stage<'_>) {
+    if away(host, stage.world).is_none() {
+        let request = stage.next_request();
+        stage.awaits(request);
+        stage.world.with(host.id(), stage.sched, |service: &mut BrowserService, desk| {
+            service.browse(request, domain, desk);
+        });
+    }
+}
+
+fn reset(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let to = table.optional("to", |node| {
+        build.host(node).filter(|_| named_browsers(build, node).is_some())
+    })?;
+    let (bits, what) = match table.text("what") {
+        Some("clear-all") => (RESET_CLEAR_ALL, "drop its lists"),
+        _ => (RESET_STOP_MASTER, "be master no more"),
+    };
+    let says =
+        format!("{} is told to {what}", to.map_or("each browser", |to| build.plan.name_of(to)));
+    let to = to.map(|to| build.plan.listed_as(to));
+    at_browsers(
+        build,
+        table.get("from")?,
+        &says,
+        |_| None,
+        move |service, desk| {
+            service.tell(BrowserInput::Reset(to, bits), desk);
+        },
+    )
+}
+
+/// A step at each of the hosts that a value means then, unless `idle` says why nothing comes of it there.
+fn at_browsers(
+    build: &mut Build<'_>,
+    node: &Item,
+    what: &str,
+    idle: fn(&BrowserPost) -> Option<&'static str>,
+    act: impl Fn(&mut BrowserService, &mut Desk<'_>) + Send + Sync + 'static,
+) -> Option<Step> {
+    let target = browsers_in(build, node)?;
+    let (says, by) = (format!("{}: {what}", build.words().target(&target)), target.hosts.clone());
+    let why_not = move |host, world: &World| {
+        away(host, world)
+            .or(posts(host, world).next().map_or(Some("is not on the network yet"), idle))
+    };
+    let mut step = Step::new(says, move |stage| {
+        let hosts = stage.targets(&target);
+        stage.remark_idle(&hosts, why_not);
+        for host in hosts {
+            if why_not(host, stage.world).is_none() {
+                stage.world.with(host.id(), stage.sched, &act);
+            }
+        }
+    });
+    step.by = by;
+    Some(step)
+}

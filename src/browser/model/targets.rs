@@ -1,0 +1,100 @@
+//! Browsers by what they are at a moment: `master-browser`, `backup-browsers of east`, `domain-master of
+//! corp`; and the subnets and domains that words are about.
+
+use super::news::BrowserPost;
+use super::plan::{BrowserPlanExt, Whereabouts};
+use super::service::posts;
+use crate::BrowserRole;
+use std::sync::Arc;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::reading::read_domain;
+use winstorm_scenario::document::{Item, Span, Table, text_node};
+use winstorm_scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
+use winstorm_sim::World;
+use winstorm_wire::NetbiosName;
+
+/// The words, who is meant, and how that is seen.
+pub(super) const ROLES: [(&str, &str, fn(&BrowserPost) -> bool); 3] = [
+    ("master-browser", "whoever is master browser", BrowserPost::is_master),
+    ("backup-browsers", "whoever is backup browser", |post| post.role == BrowserRole::Backup),
+    ("domain-master", "whoever is domain master browser", |post| post.is_domain_master),
+];
+
+const INSTALL: &str = "add `browser = true`";
+
+/// The hosts that such a word stands for.
+pub(super) fn by_role(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+    let (word, of) = text.trim().split_once(" of ").unwrap_or((text.trim(), ""));
+    let is_host = build.hosts_by_name.contains_key(text);
+    let (_, who, is_it) = ROLES.into_iter().find(|role| role.0 == word && !is_host)?;
+    let Some(place) = named_place(build, of, span) else { return Some(None) };
+    let hosts = Vec::from_iter(build.plan.browsers());
+    let is_meant = move |host: HostRef, world: &World| {
+        posts(host, world).any(|post| is_it(post) && place.has(&post.electorate))
+    };
+    let all = hosts.clone();
+    let whoever = Whoever {
+        says: format!("{who}{}", place.in_words(&build.plan)),
+        is_meant: Box::new(is_meant),
+        is_settled: Box::new(move |world| all.iter().any(|&host| is_meant(host, world))),
+    };
+    Some(Some(HostTarget { hosts, choose: Choose::Whoever(Arc::new(whoever)) }))
+}
+
+/// Nothing, `SUBNET`, `DOMAIN` or `DOMAIN on SUBNET`.
+fn named_place(build: &mut Build<'_>, text: &str, span: Span) -> Option<Whereabouts> {
+    let is_domain = build.plan.domains().iter().any(|domain| domain.name == text);
+    let is_domain = is_domain && build.subnet_named(text).is_none();
+    let names = text.split_once(" on ").unwrap_or(if is_domain { (text, "") } else { ("", text) });
+    let node = |name: &str| (!name.is_empty()).then(|| text_node(name, span));
+    place(build, node(names.0).as_ref(), node(names.1).as_ref(), span)
+}
+
+/// What the keys `domain` and `subnet` of a table say.
+pub(super) fn place_in(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Whereabouts> {
+    place(build, table.get("domain"), table.get("subnet"), span)
+}
+
+fn place(
+    build: &mut Build<'_>,
+    domain: Option<&Item>,
+    subnet: Option<&Item>,
+    span: Span,
+) -> Option<Whereabouts> {
+    let group = domain.map_or(Some(None), |node| group(build, node).map(Some));
+    let subnet = subnet.map_or(Some(None), |node| build.subnet(node).map(Some));
+    let (group, subnet, plan) = (group?, subnet?, &build.plan);
+    // Not by subnet: hosts may move there.
+    if !plan.browsers().any(|host| group.is_none_or(|group| plan.workgroup_of(host) == group)) {
+        let of = Whereabouts { group, subnet: None }.in_words(plan);
+        build.out.refuse(span, format!("no host{of} runs the browser service"), INSTALL);
+        return None;
+    }
+    Some(Whereabouts { group, subnet })
+}
+
+/// The name of the domain or workgroup that a value means.
+pub(super) fn group(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
+    read_domain(build, node).map(|domain| build.plan.workgroup_named(Some(domain)))
+}
+
+/// Hosts that all have the service, by name or by role.
+pub(super) fn browsers_in(build: &mut Build<'_>, node: &Item) -> Option<HostTarget> {
+    let target = build.step_hosts(node)?;
+    have_service(build, &target.hosts, node.span).then_some(target)
+}
+
+/// The same, by name alone.
+pub(super) fn named_browsers(build: &mut Build<'_>, node: &Item) -> Option<Vec<HostRef>> {
+    let hosts = build.host_set(node);
+    (have_service(build, &hosts, node.span) && !hosts.is_empty()).then_some(hosts)
+}
+
+fn have_service(build: &mut Build<'_>, hosts: &[HostRef], span: Span) -> bool {
+    let without = hosts.iter().find(|&&host| build.plan.browser_of(host).is_none());
+    if let Some(&host) = without {
+        let message = format!("`{}` takes no part in browsing", build.plan.name_of(host));
+        build.out.refuse(span, message, INSTALL);
+    }
+    without.is_none()
+}

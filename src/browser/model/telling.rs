@@ -1,0 +1,54 @@
+//! Roles, elections, frames and events in words.
+
+use super::news::{BrowserPost, Electorate};
+use crate::{BrowseFailure, BrowserEvent, BrowserRole};
+use winstorm_scenario::{WorldPlan, amounts};
+use winstorm_sim::LogEntry;
+use winstorm_wire::NetbiosName;
+
+/// `CORP on east`.
+pub(super) fn electorate_in_words(plan: &WorldPlan, it: &Electorate) -> String {
+    let scope = String::from_utf8_lossy(it.scope.as_bytes());
+    let dot = if scope.is_empty() { "" } else { "." };
+    format!("{}{dot}{scope} on {}", it.group.text(), plan.subnets[it.subnet.index()].name)
+}
+
+pub(super) fn role_in_words(post: &BrowserPost) -> &'static str {
+    match post.role {
+        BrowserRole::Master if post.is_domain_master => "master and domain master browser",
+        BrowserRole::Master => "master browser",
+        BrowserRole::Backup => "backup browser",
+        BrowserRole::Potential => "a potential browser",
+        BrowserRole::NonBrowser => "no browser",
+    }
+}
+
+/// What the timeline says of another post: only masters and backups are news.
+pub(super) fn change_in_words(
+    plan: &WorldPlan,
+    old: Option<&BrowserPost>,
+    new: Option<&BrowserPost>,
+) -> Option<String> {
+    let [old, new] = [old, new].map(|post| post.filter(|post| post.keeps_list()));
+    let of = electorate_in_words(plan, &new.or(old)?.electorate);
+    match (old.map(role_in_words), new.map(role_in_words)) {
+        (Some(old), Some(new)) => (old != new).then(|| format!("is {new} of {of}, and was {old}")),
+        (Some(old), None) => Some(format!("is {old} of {of} no more")),
+        (None, new) => Some(format!("is {} of {of}", new?)),
+    }
+}
+
+pub(super) fn outcome_in_words(outcome: &Result<Vec<NetbiosName>, BrowseFailure>) -> String {
+    match outcome {
+        Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
+        Err(why) => format!("gets no list: {why}"),
+    }
+}
+
+pub(super) fn log_entry(event: BrowserEvent) -> LogEntry {
+    LogEntry::new(event as u16, event.message())
+}
+
+pub(super) fn events() -> Vec<LogEntry> {
+    BrowserEvent::ALL.iter().copied().map(log_entry).collect()
+}

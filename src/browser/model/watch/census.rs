@@ -1,0 +1,158 @@
+//! Which browser is where, and what follows from that for each electorate.
+
+use super::lists::ListAudit;
+use super::masters::Mastership;
+use crate::model::news::{BrowserId, BrowserPost, Electorate};
+use crate::model::plan::BrowserPlanExt;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+
+/// An electorate as it is watched.
+#[derive(Debug)]
+pub(in crate::model) struct WatchedElectorate {
+    pub is: Electorate,
+    /// Whether its lists should have the other subnets too: only a domain master joins them (Q117633).
+    pub spans_subnets: bool,
+    pub mastership: Mastership,
+    pub lists: ListAudit,
+}
+
+#[derive(Debug)]
+pub(in crate::model) struct BrowserCensus {
+    run: SimDuration,
+    /// The computer names of all hosts with the service, in order: a server's number is its place here.
+    pub names: Vec<NetbiosName>,
+    server_of: BTreeMap<HostId, usize>,
+    /// Groups that have a domain master, or can get one.
+    domains: BTreeSet<NetbiosName>,
+    /// With the place of the electorate.
+    posts: BTreeMap<BrowserId, (BrowserPost, usize)>,
+    pub electorates: Vec<WatchedElectorate>,
+    /// By server: when it last ceased to announce itself.
+    left_at: Vec<Option<SimTime>>,
+    stale_times: Distribution,
+}
+
+impl WatchedElectorate {
+    /// A server announces itself somewhere, or does not any more. Returns whether that ends its lingering.
+    fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
+        let in_reach = self.spans_subnets || there.subnet == self.is.subnet;
+        (there.group, &there.scope) == (self.is.group, &self.is.scope)
+            && self.lists.announced(server, in_reach, begins)
+    }
+
+    fn read(&mut self, at: SimTime) {
+        self.lists.read(at, self.mastership.members > 0);
+    }
+}
+
+impl BrowserCensus {
+    pub(super) fn new(plan: &Plan) -> BrowserCensus {
+        let names = Vec::from_iter(BTreeSet::from_iter(plan.browsers().map(|h| plan.listed_as(h))));
+        let number = |host| names.partition_point(|name| *name < plan.listed_as(host));
+        let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
+        BrowserCensus {
+            run: plan.duration,
+            server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
+            domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
+            posts: BTreeMap::new(),
+            electorates: Vec::new(),
+            left_at: vec![None; names.len()],
+            stale_times: Distribution::default(),
+            names,
+        }
+    }
+
+    pub(super) fn post_of(&self, id: BrowserId) -> Option<&BrowserPost> {
+        self.posts.get(&id).map(|(post, _)| post)
+    }
+
+    pub(super) fn watched(&mut self, is: &Electorate) -> &mut WatchedElectorate {
+        let place = self.place_of(is);
+        &mut self.electorates[place]
+    }
+
+    /// A browser has another post, or none. It leaves one electorate before it joins another.
+    pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserPost>) {
+        let Some(there) = new.or(self.post_of(id)).map(|post| post.electorate.clone()) else {
+            return;
+        };
+        let place = self.place_of(&there);
+        let old = self.posts.remove(&id).map(|(post, _)| post);
+        self.posts.extend(new.map(|post| (id, (post.clone(), place))));
+        let WatchedElectorate { mastership, lists, .. } = &mut self.electorates[place];
+        mastership.members =
+            mastership.members + u32::from(new.is_some()) - u32::from(old.is_some());
+        mastership.set(at, id, new.is_some_and(BrowserPost::is_master));
+        if new.is_some_and(BrowserPost::keeps_list) {
+            lists.open(id);
+        } else {
+            let gone = lists.close(id);
+            self.lingered(at, gone);
+        }
+        let is_visible = new.is_some_and(|post| post.is_visible);
+        if is_visible != old.is_some_and(|post| post.is_visible) {
+            self.announced(at, self.server_of[&id.0], &there, is_visible);
+        }
+        self.electorates[place].read(at);
+    }
+
+    /// A master that stands still serves nobody.
+    pub(super) fn paused(&mut self, at: SimTime, host: HostId, stands_still: bool) {
+        for (&id, (post, place)) in self.posts.range((host, 0)..=(host, u8::MAX)) {
+            self.electorates[*place].mastership.set(at, id, post.is_master() && !stands_still);
+        }
+    }
+
+    /// Servers have come into a browser's list, or left it.
+    pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
+        let Some(&(_, place)) = self.posts.get(&id) else { return };
+        let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
+        let gone = self.electorates[place].lists.listed(id, changes.iter().filter_map(known));
+        self.electorates[place].read(at);
+        self.lingered(at, gone);
+    }
+
+    /// How long servers that were gone stayed in the lists of an electorate; those still there, up to `end`.
+    pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
+        let mut times = self.stale_times.clone();
+        let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
+        lingering.for_each(|server| times.record_since(self.left_at[server], end));
+        times
+    }
+
+    fn announced(&mut self, at: SimTime, server: usize, there: &Electorate, begins: bool) {
+        for electorate in &mut self.electorates {
+            if electorate.announced(server, there, begins) {
+                self.stale_times.record_since(self.left_at[server], at);
+            }
+            electorate.read(at);
+        }
+        self.left_at[server] = (!begins).then_some(at);
+    }
+
+    fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
+        servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
+    }
+
+    /// The place of an electorate; a new one learns who is on already.
+    fn place_of(&mut self, is: &Electorate) -> usize {
+        self.electorates.iter().position(|known| known.is == *is).unwrap_or_else(|| {
+            let mut new = WatchedElectorate {
+                is: is.clone(),
+                spans_subnets: self.domains.contains(&is.group),
+                mastership: Mastership::default(),
+                lists: ListAudit::new(self.names.len(), self.run),
+            };
+            for (id, (post, _)) in self.posts.iter().filter(|(_, (post, _))| post.is_visible) {
+                new.announced(self.server_of[&id.0], &post.electorate, true);
+            }
+            self.electorates.push(new);
+            self.electorates.len() - 1
+        })
+    }
+}

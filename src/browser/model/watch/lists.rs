@@ -1,0 +1,176 @@
+//! How complete and how stale the lists of one electorate are: those of its master and its backups, for a
+//! client may ask any of them.
+//!
+//! All is counted as it changes: an entry or a server that comes or goes costs the same however long the
+//! lists are. Servers are known by their numbers among the names of the plan.
+
+use super::gauge::ShareGauge;
+use crate::model::news::BrowserId;
+use std::collections::BTreeMap;
+use winstorm_base::{SimDuration, SimTime};
+
+#[derive(Debug)]
+pub(in crate::model) struct ListAudit {
+    /// For each list, whether it has each server.
+    lists: BTreeMap<BrowserId, Vec<bool>>,
+    servers: Vec<AuditedServer>,
+    /// Servers that belong in every list.
+    wanted: u64,
+    /// Entries of all lists; those of them that belong there, and those of servers that are gone.
+    entries: u64,
+    right: u64,
+    stale: u64,
+    pub(super) completeness: ShareGauge,
+    pub(super) staleness: ShareGauge,
+}
+
+#[derive(Copy, Clone, Default, Debug)]
+struct AuditedServer {
+    /// Lists that have it.
+    copies: u32,
+    /// Its adapters that announce it anywhere, and those of them whose announcements should get here.
+    anywhere: u16,
+    in_reach: u16,
+}
+
+impl AuditedServer {
+    /// What it adds to the wanted servers, and to all, the right and the stale entries.
+    fn counts(self) -> [u64; 4] {
+        let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
+        [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
+    }
+}
+
+impl ListAudit {
+    pub(super) fn new(servers: usize, run: SimDuration) -> ListAudit {
+        ListAudit {
+            lists: BTreeMap::new(),
+            servers: vec![AuditedServer::default(); servers],
+            wanted: 0,
+            entries: 0,
+            right: 0,
+            stale: 0,
+            completeness: ShareGauge::new(run),
+            staleness: ShareGauge::new(run),
+        }
+    }
+
+    /// Entries that the lists lack. Where there is no list, one lacks everything.
+    pub fn missing(&self) -> u64 {
+        self.whole() - self.right
+    }
+
+    fn whole(&self) -> u64 {
+        self.wanted * self.lists.len().max(1) as u64
+    }
+
+    /// A server that is missing, and a browser that lacks it if there is any.
+    pub fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
+        let lists = self.lists.len().max(1) as u32;
+        let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
+        Some((server, self.lists.iter().find(|(_, has)| !has[server]).map(|(id, _)| *id)))
+    }
+
+    /// The servers that are gone and still listed.
+    pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
+        let all = self.servers.iter().enumerate();
+        all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
+    }
+
+    /// An adapter begins to announce a server, or ends. Returns whether that ends its lingering.
+    pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
+        let step = if begins { 1 } else { -1 };
+        self.change(server, |it| {
+            it.anywhere = it.anywhere.wrapping_add_signed(step);
+            it.in_reach = it.in_reach.wrapping_add_signed(step * i16::from(in_reach));
+        })
+    }
+
+    /// A browser keeps a list from now on, empty at first.
+    pub(super) fn open(&mut self, id: BrowserId) {
+        self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
+    }
+
+    /// It does not any more. Returns the servers that lingered there alone.
+    pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
+        let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
+        self.lists.remove(&id);
+        gone
+    }
+
+    /// Servers are in a list from now on, or are not. Returns those that linger no more.
+    pub(super) fn listed(
+        &mut self,
+        id: BrowserId,
+        changes: impl Iterator<Item = (usize, bool)>,
+    ) -> Vec<usize> {
+        let mut gone = Vec::new();
+        let Some(mut list) = self.lists.remove(&id) else { return gone };
+        for (server, is_in) in changes {
+            let step = i32::from(is_in) - i32::from(std::mem::replace(&mut list[server], is_in));
+            if step != 0
+                && self.change(server, |it| it.copies = it.copies.wrapping_add_signed(step))
+            {
+                gone.push(server);
+            }
+        }
+        self.lists.insert(id, list);
+        gone
+    }
+
+    /// Returns whether the server lingered, and does no more.
+    fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) -> bool {
+        let before = self.servers[server].counts();
+        change(&mut self.servers[server]);
+        let after = self.servers[server].counts();
+        let sums = [&mut self.wanted, &mut self.entries, &mut self.right, &mut self.stale];
+        for (place, sum) in sums.into_iter().enumerate() {
+            *sum = *sum + after[place] - before[place];
+        }
+        matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
+    }
+
+    /// Reads the shares as they are now. Where no host is on, nobody misses anything.
+    pub(super) fn read(&mut self, at: SimTime, has_members: bool) {
+        self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
+        self.staleness.set(at, self.stale, self.entries);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use std::collections::BTreeSet;
+    use winstorm_sim::HostId;
+
+    proptest! {
+        #[test]
+        fn the_counts_are_those_of_a_look_at_every_list(
+            steps in prop::collection::vec((0..4u8, 0..3u32, 0..5usize, any::<bool>()), 0..60),
+        ) {
+            let mut audit = ListAudit::new(5, SimDuration::from_secs(1));
+            let (mut lists, mut on) = (BTreeMap::<u32, BTreeSet<usize>>::new(), BTreeSet::new());
+            for (what, browser, server, yes) in steps {
+                let id = (HostId(browser), 0);
+                match what {
+                    0 if yes => _ = (audit.open(id), lists.entry(browser).or_default()),
+                    0 => _ = (audit.close(id), lists.remove(&browser)),
+                    // Server 0 is out of reach.
+                    1 => _ = audit.announced(server, server > 0, !on.remove(&server) && on.insert(server)),
+                    _ => {
+                        audit.listed(id, [(server, yes)].into_iter());
+                        if let Some(list) = lists.get_mut(&browser) {
+                            if yes { list.insert(server) } else { list.remove(&server) };
+                        }
+                    }
+                }
+                let lacks = |list: &BTreeSet<usize>| on.range(1..).filter(|s| !list.contains(s)).count();
+                let missing = lists.values().map(lacks).reduce(|a, b| a + b);
+                prop_assert_eq!(audit.missing() as usize, missing.unwrap_or(on.range(1..).count()));
+                let stale = lists.values().flatten().filter(|server| !on.contains(server));
+                prop_assert_eq!(audit.stale as usize, stale.count());
+            }
+        }
+    }
+}

@@ -1,0 +1,243 @@
+//! What browsing measures: who is master, how good the lists are, why there were elections, what was sent.
+
+pub(super) mod census;
+mod gauge;
+mod lists;
+mod masters;
+pub(super) mod requests;
+
+use super::news::{AtBrowser, BrowserId, BrowserNews, BrowserRuleBroken, Electorate, SessionBytes};
+use super::plan::Browses;
+use super::telling::{change_in_words, electorate_in_words};
+use crate::ListKind;
+use crate::describe::cause_in_words;
+use crate::model::plan::BrowserPlanExt;
+use crate::wire::browse::FrameKind;
+use census::{BrowserCensus, WatchedElectorate};
+use gauge::ShareGauge;
+use requests::BrowseRequests;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use winstorm_base::{SimTime, word_of};
+use winstorm_scenario::metrics::catalogue::{NOBODY, YES_OR_NO};
+use winstorm_scenario::metrics::definition::{Definition, measures};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{Caption, Heading, Measure, Readings, Watcher};
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::{Happening, What};
+use winstorm_wire::NetbiosName;
+
+measures! {
+    COMPLETENESS = latest "browser.list_completeness", "%", More, Lists,
+        "How many of the running servers of their domain (of a workgroup: of their subnet) masters and backups \
+         listed, as a mean over time and subnets. A subnet with hosts and without a list counts 0.";
+    STALENESS = latest "browser.list_staleness", "%", Less, Lists,
+        "Entries of browse lists whose servers were gone, as a mean over time and subnets.";
+    STALE_TIME = each "browser.stale_time", "s", Less, Lists,
+        "From the end of a server until no browser of a subnet listed it, it was back, or the run ended.";
+    VACANT = each "browser.time_without_master", "s", Less, Lists,
+        "Each stretch in which a domain had hosts on a subnet and no master browser there, the first after the \
+         start included. A master that stands still is none.";
+    CONTESTED = each "browser.time_with_several_masters", "s", Less, Lists,
+        "Each stretch in which a domain had more than one master browser on a subnet.";
+    ELECTIONS = "browser.elections", "1", Less, Lists,
+        "Browser elections. A call for one within five seconds of the last frame of another is part of that.";
+    BY_CAUSE = "browser.elections.CAUSE", "1", Less, Lists,
+        "Browser elections that began for this reason.";
+    FAILED_FETCHES = "browser.failed_fetches", "1", Less, Lists,
+        "How often a browser could not fetch the lists of another.";
+    BREACHES = "browser.breaches", "1", Less, Lists,
+        "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
+    FRAMES = "browser.frames.FRAME", "1", Neither, Lists,
+        "Browser frames of this kind that were sent.";
+    BYTES = "browser.bytes.FRAME", "bytes", Less, Lists,
+        "Bytes of the NetBIOS datagrams with these frames, without the headers of UDP and IP.";
+    FETCH_BYTES = "browser.fetch_bytes", "bytes", Less, Lists,
+        "Bytes of the sessions in which browse lists were fetched, both ways, without the headers of TCP and IP.";
+    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "%", More, Lists,
+        "The completeness of the browse lists of one subnet, as a mean over time.";
+    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "%", Less, Lists,
+        "The staleness of the browse lists of one subnet, as a mean over time.";
+    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "s", Less, Lists,
+        "Each stretch in which a domain had hosts on this subnet and no master browser there.";
+}
+
+pub(super) const CHARTS: [Caption; 3] = [
+    ("list-completeness", "How complete the browse lists are", "of the running servers are listed"),
+    ("list-staleness", "How stale the browse lists are", "of the listed servers are gone"),
+    ("master-browsers", "Who is master browser", "subnet: host"),
+];
+
+/// Watches the browsers of a plan, if it has any.
+pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+    plan.browsers().next()?;
+    Some(Box::new(BrowserWatch {
+        plan: plan.clone(),
+        census: BrowserCensus::new(plan),
+        requests: BrowseRequests::new(plan),
+        elections: BTreeMap::new(),
+        sent: BTreeMap::new(),
+        fetch_bytes: 0,
+        failed_fetches: 0,
+        failing: BTreeSet::new(),
+        breaches: 0,
+    }))
+}
+
+pub(super) struct BrowserWatch {
+    plan: Arc<Plan>,
+    pub census: BrowserCensus,
+    pub requests: BrowseRequests,
+    elections: BTreeMap<&'static str, u64>,
+    /// Frames and bytes.
+    sent: BTreeMap<FrameKind, (u64, u64)>,
+    fetch_bytes: u64,
+    failed_fetches: u64,
+    /// Whose last fetch from whom has failed: the timeline has told of it.
+    failing: BTreeSet<(BrowserId, NetbiosName)>,
+    breaches: u64,
+}
+
+impl Watcher for BrowserWatch {
+    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
+        if let Some(BrowserNews(adapter, news)) = what.news() {
+            return self.at_browser(at, (host, *adapter), news);
+        } else if let Some(news) = what.news() {
+            self.requests.told(at, host, news);
+        } else if let Some(SessionBytes(bytes)) = what.news() {
+            self.fetch_bytes += *bytes as u64;
+        } else if let Some(BrowserRuleBroken) = what.news() {
+            self.breaches += 1;
+        } else if let What::Paused(stands_still) = *what {
+            self.census.paused(at, host, stands_still);
+        }
+        None
+    }
+
+    fn end(&mut self, end: SimTime, out: &mut Readings) {
+        let mut all = Vec::from_iter(&self.census.electorates);
+        // A client may have called for an election where the domain has nobody.
+        all.retain(|electorate| electorate.mastership.has_had_members());
+        all.sort_by_key(|electorate| &electorate.is);
+        self.draw(&all, out);
+        self.overall(&all, end, out.under(Heading::Names));
+        for cause in self.elections.keys() {
+            let label = format!("browser elections, why: {}", cause.replace('-', " "));
+            out.labels.insert(BY_CAUSE.named(&[cause]), label);
+        }
+        self.traffic(out.under(Heading::Network));
+        for there in all.chunk_by(|a, b| a.is.subnet == b.is.subnet) {
+            let name = &self.plan.subnets[there[0].is.subnet.index()].name;
+            let measures = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
+            of_electorates(measures, &[name], there, end, out.under(Heading::Network));
+        }
+    }
+}
+
+impl BrowserWatch {
+    fn at_browser(&mut self, at: SimTime, id: BrowserId, news: &AtBrowser) -> Option<String> {
+        match *news {
+            AtBrowser::Post(ref new) => {
+                let text = change_in_words(&self.plan, self.census.post_of(id), new.as_ref());
+                self.census.posted(at, id, new.as_ref());
+                return text;
+            }
+            AtBrowser::Election(group, cause) => {
+                let own = self.census.post_of(id)?.electorate.clone();
+                let electorate = self.census.watched(&Electorate { group, ..own });
+                if electorate.mastership.elects(at) {
+                    *self.elections.entry(word_of(cause)).or_default() += 1;
+                    let of = electorate_in_words(&self.plan, &electorate.is);
+                    return Some(format!("forces an election of {of}: {}", cause_in_words(cause)));
+                }
+            }
+            AtBrowser::Sent(kind, bytes) => {
+                let sent = self.sent.entry(kind).or_default();
+                *sent = (sent.0 + 1, sent.1 + bytes as u64);
+                if kind == FrameKind::RequestElection {
+                    let own = self.census.post_of(id)?.electorate.clone();
+                    self.census.watched(&own).mastership.elects(at);
+                }
+            }
+            AtBrowser::NoDomainMaster => {
+                let own = self.census.post_of(id)?.electorate.clone();
+                let is_news =
+                    self.census.watched(&own).spans_subnets && self.failing.insert((id, own.group));
+                return is_news.then(|| {
+                    format!("finds no domain master of {}: its list stays local", own.group.text())
+                });
+            }
+            AtBrowser::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
+            AtBrowser::Fetched(from, Err(why)) => {
+                self.failed_fetches += 1;
+                let is_news = self.failing.insert((id, from));
+                return is_news.then(|| format!("cannot fetch the list of {}: {why}", from.text()));
+            }
+            AtBrowser::Listed(ListKind::Domains, _)
+            | AtBrowser::Contest(..)
+            | AtBrowser::Announced(..)
+            | AtBrowser::Heard(..) => {}
+            AtBrowser::Listed(ListKind::Servers, ref changes) => {
+                self.census.listed(at, id, changes)
+            }
+        }
+        None
+    }
+
+    fn overall(&self, all: &[&WatchedElectorate], end: SimTime, out: &mut Vec<Measure>) {
+        if self.plan.facts::<Browses>().next().is_some() {
+            self.requests.measures(out);
+        }
+        of_electorates([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
+        let contested = all.iter().flat_map(|it| it.mastership.contested.lengths(end));
+        out.extend(CONTESTED.of(&[], &contested.collect()));
+        out.extend(STALE_TIME.of(&[], &self.census.stale_times(end)));
+        out.push(ELECTIONS.count(&[], self.elections.values().sum::<u64>() as f64));
+        out.extend(self.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
+        out.push(FAILED_FETCHES.count(&[], self.failed_fetches as f64));
+        out.push(BREACHES.count(&[], self.breaches as f64));
+    }
+
+    fn traffic(&self, out: &mut Vec<Measure>) {
+        let sent = || self.sent.iter().map(|(kind, counts)| (word_of(*kind), counts));
+        out.push(FETCH_BYTES.count(&[], self.fetch_bytes as f64));
+        out.extend(sent().map(|(kind, (frames, _))| FRAMES.count(&[kind], *frames as f64)));
+        out.extend(sent().map(|(kind, (_, bytes))| BYTES.count(&[kind], *bytes as f64)));
+    }
+
+    fn draw(&self, all: &[&WatchedElectorate], out: &mut Readings) {
+        let [completeness, staleness, masters] = CHARTS.map(|caption| caption.0);
+        let is_shared = all.windows(2).any(|two| two[0].is.subnet == two[1].is.subnet);
+        let name = |is: &Electorate| match is_shared {
+            true => electorate_in_words(&self.plan, is),
+            false => self.plan.subnets[is.subnet.index()].name.clone(),
+        };
+        for it in all {
+            out.steps(completeness, &name(&it.is), "%", it.lists.completeness.points.clone());
+            out.steps(staleness, &name(&it.is), "%", it.lists.staleness.points.clone());
+        }
+        for it in all {
+            let terms = it.mastership.terms.iter();
+            let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
+            for (who, spells) in terms.chain([(NOBODY, &it.mastership.vacant)]) {
+                out.steps(masters, &format!("{}: {who}", name(&it.is)), YES_OR_NO, spells.points());
+            }
+        }
+    }
+}
+
+fn of_electorates(
+    [completeness, staleness, vacant]: [&Definition; 3],
+    parts: &[&str],
+    all: &[&WatchedElectorate],
+    end: SimTime,
+    out: &mut Vec<Measure>,
+) {
+    let complete = ShareGauge::mean(all.iter().map(|it| &it.lists.completeness), end);
+    out.extend(complete.map(|share| completeness.count(parts, share)));
+    let stale = ShareGauge::mean(all.iter().map(|it| &it.lists.staleness), end);
+    out.extend(stale.map(|share| staleness.count(parts, share)));
+    let times =
+        Distribution::from_iter(all.iter().flat_map(|it| it.mastership.vacant.lengths(end)));
+    out.extend(vacant.of(parts, &times));
+}

@@ -1,0 +1,66 @@
+//! What came of it when people asked for a list.
+
+use crate::BrowseFailure;
+use crate::model::news::BrowseNews;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::Measure;
+use winstorm_scenario::metrics::definition::measures;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::{HostRef, Plan};
+use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
+
+measures! {
+    SUCCESS = latest "browse.success", "%", More, ListRequests,
+        "Requests for a browse list that ended with one, however old or short.";
+    TIME = each "browse.time", "s", Less, ListRequests,
+        "From a request for a browse list until it was shown, or the error.";
+    REQUESTS = "browse.requests", "1", Neither, ListRequests,
+        "Requests for a browse list that came to an end.";
+}
+
+/// A condition asks whether people are shown these servers.
+pub(in crate::model) struct LookedFor(pub Vec<NetbiosName>);
+
+#[derive(Default)]
+pub(in crate::model) struct BrowseRequests {
+    /// Nothing else is kept of a list: thousands of hosts see thousands of names.
+    looked_for: BTreeSet<NetbiosName>,
+    open: BTreeMap<(HostId, u32), SimTime>,
+    /// What each host was last shown of those, or why nothing.
+    pub latest: BTreeMap<HostRef, Result<BTreeSet<NetbiosName>, BrowseFailure>>,
+    times: Distribution,
+    ended: u64,
+    succeeded: u64,
+}
+
+impl BrowseRequests {
+    pub(super) fn new(plan: &Plan) -> BrowseRequests {
+        let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+        let looked_for = facts.flat_map(|LookedFor(names)| names).copied().collect();
+        BrowseRequests { looked_for, ..BrowseRequests::default() }
+    }
+
+    pub(super) fn told(&mut self, at: SimTime, host: HostId, news: &BrowseNews) {
+        match news {
+            BrowseNews::Asks(request) => _ = self.open.insert((host, *request), at),
+            BrowseNews::Ends(request, outcome) => {
+                self.times.record_since(self.open.remove(&(host, *request)), at);
+                self.ended += 1;
+                self.succeeded += u64::from(outcome.is_ok());
+                let kept = outcome.as_ref().map(|shown| {
+                    shown.iter().copied().filter(|name| self.looked_for.contains(name)).collect()
+                });
+                self.latest.insert(HostRef(host.0), kept.map_err(|why| *why));
+            }
+        }
+    }
+
+    pub(super) fn measures(&self, out: &mut Vec<Measure>) {
+        let share = (self.ended > 0).then(|| self.succeeded as f64 * 100.0 / self.ended as f64);
+        out.extend(share.map(|share| SUCCESS.count(&[], share)));
+        out.extend(TIME.of(&[], &self.times));
+        out.push(REQUESTS.count(&[], self.ended as f64));
+    }
+}

@@ -1,0 +1,325 @@
+//! Hosts `H0`, `H1` .. of the group LAB on wires without delay, with a name service that knows all at once.
+
+pub use crate::BrowserRole::*;
+pub use crate::BrowserVersion::*;
+pub use crate::DomainRole::*;
+pub use crate::wire::browse::*;
+pub use crate::*;
+pub use winstorm_base::SimDuration;
+
+use crate::datagram::*;
+use crate::fetch::{FetchedList, SessionEvent};
+use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
+use std::collections::{BTreeMap, VecDeque};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
+use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
+use winstorm_wire::name_service::{NameFlags, NodeStatusName, NodeType};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+#[derive(Default)]
+pub struct Bench {
+    pub seed: u64,
+    /// Where hosts are added.
+    pub subnet: u8,
+    /// Each with its subnet; `None` once it is dead.
+    pub hosts: Vec<(u8, Option<BrowserHost>)>,
+    /// Who hears no broadcasts.
+    pub deaf: Option<usize>,
+    pub seen: Vec<(usize, BrowserObservation)>,
+    pub sent: Vec<(usize, Vec<u8>)>,
+    pub wins_domains: Vec<FoundDomainMaster>,
+    pub connects: u32,
+    now: u64,
+    shown: Vec<Result<FetchedList, BrowseFailure>>,
+    streams: BTreeMap<(usize, u32), (usize, u32)>,
+    waiting: VecDeque<(usize, Outbox<BrowserOutput>)>,
+}
+
+pub fn name(text: &str, suffix: u8) -> NetbiosName {
+    name_of(text.as_bytes(), Suffix(suffix))
+}
+
+fn address(host: usize) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, 0, host as u8)
+}
+
+/// What a plain server says of itself.
+pub fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
+    ServerAnnouncement {
+        update_count: 0,
+        period_ms: period_s * 1000,
+        name: PaddedName::new(name.as_bytes()),
+        os_version: [4, 0],
+        server_type: ServerType::SERVER,
+        browser_version: BROWSER_VERSION_NT,
+        signature: SIGNATURE,
+        comment: b"",
+    }
+}
+
+impl Bench {
+    /// These, started a minute apart.
+    pub fn of(hosts: &[(BrowserVersion, DomainRole)]) -> Bench {
+        let mut bench = Bench::default();
+        for &(version, role) in hosts {
+            bench.add(version, role, |_| {}).wait(60);
+        }
+        bench
+    }
+
+    pub fn add(
+        &mut self,
+        version: BrowserVersion,
+        role: DomainRole,
+        set: impl FnOnce(&mut BrowserProfile),
+    ) -> &mut Bench {
+        let (mut profile, n) = (BrowserProfile::new(version, 6, role), self.hosts.len());
+        set(&mut profile);
+        let (config, own) =
+            (Arc::new(BrowserConfig { profile, domain: name("LAB", 0) }), format!("H{n}"));
+        let chance = (Streams::new(self.seed), RestingStream::new(&own));
+        self.hosts.push((
+            self.subnet,
+            Some(BrowserHost::new(config, name(&own, 0), role, &[address(n)], chance)),
+        ));
+        self.tell(n, BrowserInput::Boot)
+    }
+
+    pub fn kill(&mut self, n: usize) -> &mut Bench {
+        self.hosts[n].1 = None;
+        self
+    }
+
+    pub fn tell(&mut self, n: usize, input: BrowserInput<'_>) -> &mut Bench {
+        self.hand(n, input);
+        self.wait(0)
+    }
+
+    /// A stranger broadcasts a frame on subnet 0.
+    pub fn say(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
+        let mut data = Vec::new();
+        frame.encode(&mut data);
+        self.say_bytes(to, &data)
+    }
+
+    pub fn say_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
+        let write = MailslotWrite::new(MailslotStyle::Plain, crate::wire::mailslot::BROWSE, data);
+        let (mut out, input) = (
+            Outbox::default(),
+            DatagramInput::Send {
+                from: name("STRANGER", 0),
+                to,
+                route: DatagramRoute::Subnet,
+                write,
+            },
+        );
+        DatagramService::new(DatagramProfile::default(), address(250), ScopeId::none(), 1).handle(
+            input,
+            self.now(),
+            &mut out,
+        );
+        let [DatagramOutput::Broadcast { bytes }] = out.items[..] else { panic!("one datagram") };
+        self.broadcast(0, out.bytes(bytes));
+        self.wait(0)
+    }
+
+    pub fn announce(&mut self, said: ServerAnnouncement<'_>) -> &mut Bench {
+        self.say(name("LAB", 0x1D), BrowseFrame::HostAnnouncement(said))
+    }
+
+    pub fn browse(&mut self, n: usize) -> Result<FetchedList, BrowseFailure> {
+        self.tell(n, BrowserInput::Browse { request: 1, domain: name("LAB", 0) }).wait(200);
+        assert_eq!(self.shown.len(), 1, "it is answered once");
+        self.shown.remove(0)
+    }
+
+    pub fn wait(&mut self, seconds: u64) -> &mut Bench {
+        let end = self.now + SimDuration::from_secs(seconds).0;
+        loop {
+            while let Some((n, out)) = self.waiting.pop_front() {
+                out.items.iter().for_each(|item| self.carry_out(n, item.clone(), &out));
+            }
+            let due = self.alive().filter_map(|(n, host)| Some((host.next_deadline()?.0, n))).min();
+            let Some((at, n)) = due.filter(|due| due.0 <= end) else { break };
+            self.now = self.now.max(at);
+            self.act(n, BrowserHost::on_deadline);
+        }
+        self.now = end;
+        self
+    }
+
+    pub fn with_role(&self, role: BrowserRole) -> Vec<usize> {
+        self.alive().filter(|(_, host)| host.role(0) == role).map(|(n, _)| n).collect()
+    }
+
+    /// The names in a list, with blanks between them.
+    pub fn list(&self, n: usize, kind: ListKind) -> String {
+        let list = self.hosts[n].1.as_ref().and_then(|host| host.list(0, kind)).expect("it lives");
+        Vec::from_iter(list.entries().iter().map(|entry| entry.name.text())).join(" ")
+    }
+
+    pub fn frames(&self, n: usize, kind: FrameKind) -> Vec<BrowseFrame<'_>> {
+        let own =
+            self.sent.iter().filter(|sent| sent.0 == n).filter_map(|sent| peek_frame(&sent.1));
+        own.map(|(_, frame)| frame).filter(|frame| frame.kind() == kind).collect()
+    }
+
+    /// The criteria that a host has sent, without repeats.
+    pub fn criteria(&self, n: usize) -> Vec<u32> {
+        let of = |frame| {
+            if let BrowseFrame::RequestElection(said) = frame { said.criteria.0 } else { 0 }
+        };
+        let mut all =
+            Vec::from_iter(self.frames(n, FrameKind::RequestElection).into_iter().map(of));
+        all.dedup();
+        all
+    }
+
+    pub fn events(&self, n: usize) -> Vec<u16> {
+        let own = self.seen.iter().filter(|seen| seen.0 == n);
+        own.filter_map(|seen| {
+            if let BrowserObservation::Event(event, _) = seen.1 { Some(event as u16) } else { None }
+        })
+        .collect()
+    }
+
+    pub fn has_called(&self, n: usize, cause: ElectionCause) -> bool {
+        self.seen.contains(&(n, BrowserObservation::Election(cause)))
+    }
+
+    fn alive(&self) -> impl Iterator<Item = (usize, &BrowserHost)> {
+        self.hosts.iter().enumerate().filter_map(|(n, host)| Some((n, host.1.as_ref()?)))
+    }
+
+    fn now(&self) -> Now {
+        Now { time: SimTime(self.now), wall: WallTime(self.now) }
+    }
+
+    fn act(
+        &mut self,
+        n: usize,
+        act: impl FnOnce(&mut BrowserHost, Now, &mut Outbox<BrowserOutput>),
+    ) {
+        let (now, mut out) = (self.now(), Outbox::default());
+        if let Some((_, Some(host))) = self.hosts.get_mut(n) {
+            act(host, now, &mut out);
+            self.waiting.push_back((n, out));
+        }
+    }
+
+    fn hand(&mut self, n: usize, input: BrowserInput<'_>) {
+        self.act(n, |host, now, out| host.handle(input, now, out));
+    }
+
+    fn broadcast(&mut self, subnet: u8, bytes: &[u8]) {
+        for n in 0..self.hosts.len() {
+            if self.hosts[n].0 == subnet && self.deaf != Some(n) {
+                self.hand(n, BrowserInput::Datagram { adapter: 0, broadcast: true, bytes });
+            }
+        }
+    }
+
+    fn carry_out(&mut self, n: usize, item: BrowserOutput, out: &Outbox<BrowserOutput>) {
+        let at = |to: std::net::SocketAddrV4| usize::from(to.ip().octets()[3]);
+        match item {
+            BrowserOutput::Send { to, bytes, .. } => {
+                let bytes = out.bytes(bytes);
+                self.sent.push((n, bytes.to_vec()));
+                match to {
+                    Some(to) => self.hand(
+                        at(to),
+                        BrowserInput::Datagram { adapter: 0, broadcast: false, bytes },
+                    ),
+                    None => self.broadcast(self.hosts[n].0, bytes),
+                }
+            }
+            BrowserOutput::Connect { stream, to, .. } => {
+                self.connects += 1;
+                let (own, other) = ((n, stream), (at(to), self.connects));
+                self.streams.extend([(own, other), (other, own)]);
+                self.hand(
+                    other.0,
+                    BrowserInput::Stream(other.1, SessionEvent::Accepted { adapter: 0 }),
+                );
+                self.hand(n, BrowserInput::Stream(stream, SessionEvent::Connected));
+            }
+            BrowserOutput::StreamSend { stream, bytes } => {
+                let (to, stream) = self.streams[&(n, stream)];
+                // Streams keep no borders.
+                for piece in out.bytes(bytes).chunks(37) {
+                    self.hand(to, BrowserInput::Stream(stream, SessionEvent::Data(piece)));
+                }
+            }
+            BrowserOutput::StreamClose { stream } => {
+                let (to, stream) = self.streams[&(n, stream)];
+                self.hand(to, BrowserInput::Stream(stream, SessionEvent::Closed));
+            }
+            BrowserOutput::Call(call) => {
+                self.reply(n, call).iter().for_each(|reply| self.hand(n, BrowserInput::Name(reply)))
+            }
+            BrowserOutput::Browsed { servers, .. } => self.shown.push(servers),
+            BrowserOutput::Observed(_, seen) => self.seen.push((n, seen)),
+            BrowserOutput::Listen { .. } | BrowserOutput::Overhear { .. } => {}
+        }
+    }
+
+    /// The unique names of a host, as they are seen from a subnet.
+    fn names(&self, n: usize, subnet: u8) -> Vec<NetbiosName> {
+        let ((on, Some(host)), own) = (&self.hosts[n], format!("H{n}")) else { return Vec::new() };
+        let roles =
+            [(host.role(0) == Master && *on == subnet, 0x1D), (host.is_domain_master(), 0x1B)];
+        roles
+            .iter()
+            .filter(|role| role.0)
+            .map(|role| name("LAB", role.1))
+            .chain([name(&own, 0), name(&own, 0x20)])
+            .collect()
+    }
+
+    fn reply(&self, n: usize, call: NameCall) -> Option<NameReply> {
+        let subnet = self.hosts[n].0;
+        let holder = |name| {
+            (0..self.hosts.len())
+                .find(|&other| self.names(other, subnet).contains(&name))
+                .map(address)
+        };
+        Some(match call {
+            NameCall::Claim { name, adapter, .. } => {
+                holder(name).map_or(NameReply::Held { name, adapter }, |by| NameReply::Refused {
+                    name,
+                    adapter,
+                    by,
+                })
+            }
+            NameCall::Resolve { request, name, .. } => NameReply::Resolved {
+                request,
+                name,
+                addresses: Vec::from_iter(holder(name)),
+                group: false,
+                by_broadcast: false,
+            },
+            NameCall::NodeStatus { request, address, .. } => {
+                let (names, flags) = (
+                    self.names(address.octets()[3].into(), subnet),
+                    NameFlags::active(false, NodeType::B),
+                );
+                NameReply::NodeStatus {
+                    request,
+                    address,
+                    names: names.into_iter().map(|name| NodeStatusName { name, flags }).collect(),
+                }
+            }
+            NameCall::Settings => NameReply::Settings {
+                scope: ScopeId::none(),
+                node_type: NodeType::H,
+                has_server: true,
+            },
+            NameCall::DomainMasters { request } => {
+                NameReply::DomainMasters { request, masters: self.wins_domains.clone() }
+            }
+            _ => return None,
+        })
+    }
+}

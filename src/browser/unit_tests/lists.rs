@@ -1,0 +1,214 @@
+//! What gets into lists, how they travel, and who keeps them.
+
+use super::bench::*;
+use crate::ListKind::{Domains, Servers};
+use crate::fetch::{FetchFailure, ServerEntry};
+use proptest::prelude::*;
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::FoundDomainMaster;
+
+// browser rule: list/local-first
+#[test]
+fn a_list_is_a_map_and_tells_every_change() {
+    let step = (0..3usize, prop::collection::vec(b'A'..b'K', 1..6));
+    proptest!(|(steps in prop::collection::vec(step, 0..20))| check_list(steps));
+}
+
+fn check_list(steps: Vec<(usize, Vec<u8>)>) {
+    let (mut list, mut model, mut told) = (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
+    for (from, names) in steps {
+        let from = [KnownFrom::Subnet, KnownFrom::Above, KnownFrom::Wins][from];
+        let entry = |&name: &u8| {
+            BrowseEntry::new(
+                ServerEntry {
+                    name: &[name],
+                    os_version: [0; 2],
+                    server_type: ServerType::NT,
+                    comment: b"",
+                },
+                from,
+                SimTime::MAX,
+            )
+        };
+        let changes = if from == KnownFrom::Subnet {
+            model.insert(names[0], from);
+            list.put(entry(&names[0]), 99)
+        } else {
+            model.retain(|name, own| {
+                *own == KnownFrom::Subnet || *own != from && !names.contains(name)
+            });
+            names.iter().for_each(|&name| _ = model.entry(name).or_insert(from));
+            list.merge(names.iter().map(entry).collect(), Some(from), 99)
+        };
+        for (name, is_new) in changes {
+            let is_news =
+                if is_new { told.insert(name.base()[0]) } else { told.remove(&name.base()[0]) };
+            assert!(is_news);
+        }
+        assert!(
+            list.entries().iter().map(|entry| (entry.name.base()[0], entry.from)).eq(model.clone())
+        );
+        assert!(told.iter().eq(model.keys()));
+        assert_eq!(
+            list.local() as usize,
+            model.values().filter(|&&from| from == KnownFrom::Subnet).count()
+        );
+    }
+}
+
+// browser rule: list/three-periods, list/farewell, list/comment, list/hidden
+#[test]
+fn a_server_is_listed_for_three_of_its_periods() {
+    let mut bench = Bench::of(&[(Nt40, Server)]);
+    bench.add(Nt40, Workstation, |profile| profile.hidden = true);
+    bench
+        .announce(ServerAnnouncement { comment: &[b'x'; 48], ..server("a", 100) })
+        .announce(server("B", 900))
+        .announce(server("ZERO", 0));
+    bench.announce(ServerAnnouncement { comment: &[b'x'; 49], ..server("LONG", 900) });
+    assert_eq!(bench.wait(299).list(0, Servers), "A B H0");
+    assert_eq!(bench.wait(1).list(0, Servers), "B H0");
+    assert_eq!(
+        bench
+            .announce(ServerAnnouncement { server_type: ServerType::NONE, ..server("B", 900) })
+            .list(0, Servers),
+        "H0"
+    );
+}
+
+#[test]
+fn a_list_takes_no_more_than_its_limit() {
+    let mut bench = Bench::default();
+    bench.add(Nt40, PrimaryController, |profile| profile.entries_max = 3).wait(60);
+    ["A", "B", "C"].iter().for_each(|name| _ = bench.announce(server(name, 900)));
+    bench.add(Nt40, BackupController, |profile| profile.entries_max = 2).wait(60);
+    assert_eq!([0, 1].map(|n| bench.list(n, Servers)), ["A B H0", "A B"]);
+}
+
+// browser rule: list/domains
+#[test]
+fn a_domain_lingers_for_45_minutes() {
+    let mut bench = Bench::of(&[(Nt40, Server)]);
+    bench.say(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(server("OTHER", 900)));
+    assert_eq!(bench.wait(2699).list(0, Domains), "LAB OTHER");
+    assert_eq!(bench.wait(1).list(0, Domains), "LAB");
+}
+
+// browser rule: backup/quota, backup/freeze, backup/cap, backup/surplus
+#[test]
+fn a_backup_is_drafted_for_every_32_servers() {
+    for (version, servers, backups) in [(Nt40, 31, 1), (Nt40, 32, 2), (Nt40, 130, 5), (W2k, 130, 3)]
+    {
+        let mut bench = Bench::of(&[(version, Workstation); 7]);
+        (7..servers).for_each(|n| _ = bench.announce(server(&format!("S{n}"), 720)));
+        assert_eq!(bench.wait(470).with_role(Backup).len(), 0);
+        assert_eq!(bench.wait(400).with_role(Backup).len(), backups);
+        assert_eq!(bench.wait(3000).with_role(Backup).len(), 1, "the strangers are gone");
+    }
+}
+
+// browser rule: backup/standing, backup/replaced
+#[test]
+fn nobody_is_drafted_beside_three_controllers() {
+    let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
+    assert_eq!(bench.add(Nt40, Workstation, |_| {}).wait(3000).with_role(Backup), [1, 2, 3]);
+    assert_eq!(bench.kill(1).wait(2200).with_role(Backup), [2, 3, 4]);
+}
+
+// browser rule: event/8021, event/8032, fetch/anonymous, fetch/smb1
+#[test]
+fn a_backup_that_is_refused_stops() {
+    for why in [FetchFailure::AccessDenied, FetchFailure::RefusesSmb1] {
+        let mut bench = Bench::default();
+        let is_denied = why == FetchFailure::AccessDenied;
+        bench.add(W2k, PrimaryController, |profile| {
+            (profile.restrict_anonymous, profile.smb1) = (is_denied, is_denied)
+        });
+        bench.wait(60).add(Nt40, BackupController, |_| {}).wait(3600);
+        let failure = (1, BrowserObservation::Fetched(name("H0", 0), Err(why)));
+        assert_eq!(bench.seen.iter().filter(|&seen| *seen == failure).count(), 5);
+        assert_eq!(
+            (bench.events(1), bench.with_role(Potential)),
+            (vec![8015, 8021, 8032], vec![1])
+        );
+    }
+}
+
+// browser rule: fetch/64k
+#[test]
+fn only_two_new_systems_pass_on_more_than_64_kb() {
+    for (master, client, shown) in [(Nt40, Nt40, 5002), (Nt351, Nt40, 2427), (Nt40, W95, 2427)] {
+        let mut bench = Bench::of(&[(master, Server), (client, Workstation)]);
+        (0..5000).for_each(|n| _ = bench.announce(server(&format!("S{n:04}"), 720)));
+        let list = bench.browse(1).unwrap();
+        assert_eq!((list.iter().len(), list.is_cut), (shown, shown < 5000));
+        assert!(list.iter().is_sorted_by(|a, b| a.name < b.name));
+    }
+}
+
+// browser rule: fetch/keep-connection, fetch/entry
+#[test]
+fn a_session_is_used_again_for_ten_minutes() {
+    let mut bench = Bench::of(&[(Nt40, Server), (Nt40, Workstation)]);
+    let list = bench
+        .announce(ServerAnnouncement { comment: b"the first", ..server("A", 720) })
+        .browse(1)
+        .unwrap();
+    assert_eq!(
+        list.iter().next(),
+        Some(ServerEntry {
+            name: b"A",
+            os_version: [4, 0],
+            server_type: ServerType::SERVER,
+            comment: b"the first"
+        })
+    );
+    assert_eq!((bench.browse(1), bench.connects), (Ok(list), 1));
+    assert!(bench.tell(1, BrowserInput::Runs(false)).wait(401).browse(1).is_ok());
+    assert_eq!(bench.connects, 2);
+}
+
+// browser rule: client/three, client/not-accepted
+#[test]
+fn a_client_asks_anew_when_its_three_browsers_have_failed() {
+    let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
+    bench
+        .add(W95, Workstation, |profile| profile.maintain_server_list = MaintainServerList::No)
+        .wait(60);
+    for _ in 0..10 {
+        assert!(bench.browse(4).is_ok());
+    }
+    assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 1);
+    bench.add(Nt40, Server, |_| {}).wait(10);
+    (0..4).rev().for_each(|n| _ = bench.tell(n, BrowserInput::Runs(false)));
+    let before = bench.wait(60).connects;
+    assert!(bench.browse(4).is_ok());
+    assert_eq!(
+        (bench.frames(4, FrameKind::GetBackupListRequest).len(), bench.connects - before),
+        (2, 4)
+    );
+}
+
+// browser rule: domain/exchange, domain/from-wins, domain/wfw, domain/without-master
+#[test]
+fn lists_meet_at_the_domain_master() {
+    let mut bench = Bench::of(&[(Nt40, PrimaryController)]);
+    bench.wins_domains.push(FoundDomainMaster {
+        domain: name("FAR", 0x1B),
+        computer: name("X", 0),
+        address: [10, 9, 9, 9].into(),
+    });
+    for version in [Nt40, W95, Wfw] {
+        bench.subnet += 1;
+        bench.add(version, Workstation, |_| {});
+    }
+    bench.wait(1000);
+    assert_eq!(
+        [0, 1, 2, 3].map(|n| bench.list(n, Servers)),
+        ["H0 H1 H2", "H0 H1 H2", "H0 H1 H2", "H3"]
+    );
+    assert_eq!(bench.list(2, Domains), "FAR LAB");
+    assert_eq!(bench.kill(0).wait(2160).list(1, Servers), "H1");
+}

@@ -1,0 +1,215 @@
+//! Browser frames to values and back.
+
+use super::names::{before_nul, push_text};
+use super::{
+    BackupNames, BrowseFrame, BrowseFrameError, Criteria, ElectionRequest, FrameKind, PaddedName,
+    SIGNATURE, ServerAnnouncement, ServerType,
+};
+use crate::wire::datagram;
+use crate::wire::mailslot::{BROWSE, LANMAN, MailslotWrite};
+use winstorm_base::{ByteReader, Misread};
+use winstorm_wire::NetbiosName;
+
+/// Where an announcement has its signature.
+const SIGNATURE_AT: usize = 30;
+
+/// The frame in a UDP payload of port 138 and the name it is for, in any scope; `None` if it holds no whole
+/// frame.
+pub fn peek_frame(packet: &[u8]) -> Option<(NetbiosName, BrowseFrame<'_>)> {
+    let (to, data) = datagram::peek_destination(packet)?;
+    let write = MailslotWrite::decode(data).ok()?;
+    Some((to, BrowseFrame::decode(write.name, write.data).ok()?))
+}
+
+impl<'a> BrowseFrame<'a> {
+    /// Reads the message that was written to a mailslot. Bytes behind the frame are no error.
+    pub fn decode(mailslot: &[u8], bytes: &'a [u8]) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+        BrowseFrame::decode_with_trailing(mailslot, bytes).map(|(frame, _)| frame)
+    }
+
+    /// The same, and the bytes behind the frame.
+    pub fn decode_with_trailing(
+        mailslot: &[u8],
+        bytes: &'a [u8],
+    ) -> Result<(BrowseFrame<'a>, &'a [u8]), BrowseFrameError> {
+        let kind = kind_of(mailslot, bytes)?;
+        let mut reader = ByteReader::<BrowseFrameError>::new(bytes);
+        reader.u8()?;
+        Ok((read_frame(&mut reader, kind)?, reader.rest()))
+    }
+
+    /// Appends the frame's bytes.
+    pub fn encode(&self, out: &mut Vec<u8>) {
+        out.push(self.kind().opcode());
+        match *self {
+            BrowseFrame::HostAnnouncement(announcement)
+            | BrowseFrame::DomainAnnouncement(announcement)
+            | BrowseFrame::LocalMasterAnnouncement(announcement) => announcement.encode(out),
+            BrowseFrame::AnnouncementRequest { unused, name, nul_first: true } => {
+                out.extend_from_slice(&[unused, 0]);
+                out.extend_from_slice(name);
+            }
+            BrowseFrame::AnnouncementRequest { unused, name, nul_first: false } => {
+                out.push(unused);
+                push_text(name, out);
+            }
+            BrowseFrame::RequestElection(request) => {
+                out.push(request.version);
+                let numbers = [request.criteria.0, request.uptime_ms, request.unused];
+                out.extend_from_slice(numbers.map(u32::to_le_bytes).as_flattened());
+                push_text(request.name, out);
+            }
+            BrowseFrame::GetBackupListRequest { count, token } => {
+                out.push(count);
+                out.extend_from_slice(&token.to_le_bytes());
+            }
+            BrowseFrame::GetBackupListResponse { token, names } => {
+                out.push(names.iter().count() as u8);
+                out.extend_from_slice(&token.to_le_bytes());
+                out.extend_from_slice(names.0);
+            }
+            BrowseFrame::BecomeBackup { name } | BrowseFrame::MasterAnnouncement { name } => {
+                push_text(name, out);
+            }
+            BrowseFrame::ResetState { options } => out.push(options),
+            BrowseFrame::LanManAnnouncement {
+                server_type,
+                os_version,
+                period_s,
+                name,
+                comment,
+            } => {
+                out.push(0);
+                out.extend_from_slice(&server_type.0.to_le_bytes());
+                out.extend_from_slice(&os_version);
+                out.extend_from_slice(&period_s.to_le_bytes());
+                push_text(name, out);
+                push_text(comment, out);
+            }
+        }
+    }
+}
+
+impl ServerAnnouncement<'_> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        out.push(self.update_count);
+        out.extend_from_slice(&self.period_ms.to_le_bytes());
+        out.extend_from_slice(&self.name.0);
+        out.extend_from_slice(&self.os_version);
+        out.extend_from_slice(&self.server_type.0.to_le_bytes());
+        out.extend_from_slice(&self.browser_version);
+        out.extend_from_slice(&self.signature.to_le_bytes());
+        push_text(self.comment, out);
+    }
+}
+
+/// LAN Manager's announcement begins as a host announcement does, and its mailslot may hold either: there
+/// the signature tells them apart.
+fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError> {
+    if !mailslot.eq_ignore_ascii_case(BROWSE) {
+        if !mailslot.eq_ignore_ascii_case(LANMAN) {
+            return Err(BrowseFrameError::OtherMailslot);
+        }
+        let is_signed = bytes.get(SIGNATURE_AT..SIGNATURE_AT + 2) == Some(&SIGNATURE.to_le_bytes());
+        if bytes.starts_with(&[FrameKind::LanManAnnouncement.opcode(), 0]) && !is_signed {
+            return Ok(FrameKind::LanManAnnouncement);
+        }
+    }
+    let opcode = *bytes.first().ok_or(BrowseFrameError::Truncated(0))?;
+    let kind = FrameKind::ALL.into_iter().find(|kind| kind.opcode() == opcode);
+    kind.ok_or(BrowseFrameError::UnknownOpcode(opcode))
+}
+
+impl Misread for BrowseFrameError {
+    const HIGHEST_FIRST: bool = false;
+    fn truncated(len: usize) -> BrowseFrameError {
+        BrowseFrameError::Truncated(len)
+    }
+}
+
+/// What follows the opcode.
+fn read_frame<'a>(
+    reader: &mut ByteReader<'a, BrowseFrameError>,
+    kind: FrameKind,
+) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+    Ok(match kind {
+        FrameKind::HostAnnouncement => BrowseFrame::HostAnnouncement(read_announcement(reader)?),
+        FrameKind::DomainAnnouncement => {
+            BrowseFrame::DomainAnnouncement(read_announcement(reader)?)
+        }
+        FrameKind::LocalMasterAnnouncement => {
+            BrowseFrame::LocalMasterAnnouncement(read_announcement(reader)?)
+        }
+        FrameKind::AnnouncementRequest => announcement_request(reader)?,
+        FrameKind::RequestElection => BrowseFrame::RequestElection(ElectionRequest {
+            version: reader.u8()?,
+            criteria: Criteria(reader.u32()?),
+            uptime_ms: reader.u32()?,
+            unused: reader.u32()?,
+            name: read_text(reader)?,
+        }),
+        FrameKind::GetBackupListRequest => {
+            BrowseFrame::GetBackupListRequest { count: reader.u8()?, token: reader.u32()? }
+        }
+        FrameKind::GetBackupListResponse => backup_list(reader)?,
+        FrameKind::BecomeBackup => BrowseFrame::BecomeBackup { name: read_text(reader)? },
+        FrameKind::MasterAnnouncement => {
+            BrowseFrame::MasterAnnouncement { name: read_text(reader)? }
+        }
+        FrameKind::ResetState => BrowseFrame::ResetState { options: reader.u8()? },
+        FrameKind::LanManAnnouncement => {
+            // Its opcode has two bytes.
+            reader.u8()?;
+            BrowseFrame::LanManAnnouncement {
+                server_type: ServerType(reader.u32()?),
+                os_version: reader.array()?,
+                period_s: reader.u16()?,
+                name: read_text(reader)?,
+                comment: read_text(reader)?,
+            }
+        }
+    })
+}
+
+fn read_announcement<'a>(
+    reader: &mut ByteReader<'a, BrowseFrameError>,
+) -> Result<ServerAnnouncement<'a>, BrowseFrameError> {
+    Ok(ServerAnnouncement {
+        update_count: reader.u8()?,
+        period_ms: reader.u32()?,
+        name: PaddedName(reader.array()?),
+        os_version: reader.array()?,
+        server_type: ServerType(reader.u32()?),
+        browser_version: reader.array()?,
+        signature: reader.u16()?,
+        comment: read_text(reader)?,
+    })
+}
+
+fn announcement_request<'a>(
+    reader: &mut ByteReader<'a, BrowseFrameError>,
+) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+    let (unused, name) = (reader.u8()?, read_text(reader)?);
+    let behind_nul = before_nul(reader.ahead());
+    let nul_first = name.is_empty() && !behind_nul.is_empty();
+    let name = if nul_first { reader.take(behind_nul.len())? } else { name };
+    Ok(BrowseFrame::AnnouncementRequest { unused, name, nul_first })
+}
+
+fn backup_list<'a>(
+    reader: &mut ByteReader<'a, BrowseFrameError>,
+) -> Result<BrowseFrame<'a>, BrowseFrameError> {
+    let (count, token, all) = (reader.u8()?, reader.u32()?, reader.ahead());
+    for _ in 0..count {
+        read_text(reader)?;
+    }
+    let names = BackupNames(&all[..all.len() - reader.left()]);
+    Ok(BrowseFrame::GetBackupListResponse { token, names })
+}
+
+fn read_text<'a>(
+    reader: &mut ByteReader<'a, BrowseFrameError>,
+) -> Result<&'a [u8], BrowseFrameError> {
+    let text = before_nul(reader.ahead());
+    reader.take(text.len() + 1).map(|_| text)
+}

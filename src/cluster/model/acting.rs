@@ -1,0 +1,146 @@
+//! What goes into the cluster service of a simulated node, and what is done with what comes out.
+
+use super::service::{ClusterHost, Due, OWN_REQUEST};
+use crate::model::news::{ClusterNews, entry};
+use crate::{
+    ClusterEvent, ClusterInput, ClusterOutput, PORT, Part, ResourceCall, ResourceId, ResourceState,
+    Sighting,
+};
+use std::net::SocketAddrV4;
+use winstorm_base::{Machine, Outbox};
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{Desk, LogEntry, What};
+
+/// Answers in a row without time passing; more is a machine that asks for ever.
+const ANSWERS_MAX: u32 = 1_000_000;
+
+impl ClusterHost {
+    pub(super) fn input(&mut self, input: ClusterInput<'_>, desk: &mut Desk<'_>) {
+        let Some(machine) = &mut self.machine else { return };
+        let mut out = std::mem::take(&mut self.out);
+        machine.handle(input, desk.now(), &mut out);
+        self.outputs(out, desk);
+    }
+
+    pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, desk: &mut Desk<'_>) {
+        let mut end = None;
+        let mut items = std::mem::take(&mut out.items);
+        for item in items.drain(..) {
+            match item {
+                ClusterOutput::Send { network, to, bytes } => {
+                    if let Some((card, _)) = self.card(network) {
+                        // An adapter that was given another address speaks as a stranger.
+                        let source = SocketAddrV4::new(desk.place_of(card).2, PORT);
+                        let header = PacketHeader::udp(source, SocketAddrV4::new(to, PORT));
+                        desk.send(card, &header, out.bytes(bytes));
+                    }
+                }
+                ClusterOutput::Scsi { ticket, disk, command } => {
+                    self.scsi(ticket, disk, command, desk);
+                }
+                ClusterOutput::File { ticket, place, path, operation } => {
+                    self.file(ticket, place, &path, operation, desk);
+                }
+                ClusterOutput::Registry { ticket, action } => {
+                    self.registry(ticket, action, desk);
+                }
+                ClusterOutput::Resource { resource, call } => self.call(resource, call, desk),
+                ClusterOutput::Log(event) => {
+                    let name = match event {
+                        ClusterEvent::NetworkNameFailed { resource } => {
+                            self.names_of(resource).first().copied()
+                        }
+                        _ => None,
+                    };
+                    let entry = LogEntry { name, is_rare: name.is_some(), ..entry(event.id()) };
+                    desk.tell(What::Logged(entry));
+                }
+                ClusterOutput::Answer { request, result } => {
+                    let error = result.err().map(|error| error.0);
+                    if request != OWN_REQUEST {
+                        desk.tell_news(ClusterNews::Answer { request, error });
+                    }
+                }
+                ClusterOutput::Halted(why) => end = Some(Some(why)),
+                ClusterOutput::Stopped => end = Some(None),
+                ClusterOutput::Observe(observation) => self.observed(observation, desk),
+            }
+        }
+        out.items = items;
+        out.clear();
+        self.out = out;
+        if let Some(why) = end {
+            self.has_stopped(why, desk);
+        }
+    }
+
+    fn observed(&mut self, observation: Sighting, desk: &mut Desk<'_>) {
+        let me = self.node;
+        match observation {
+            Sighting::GroupTaken(group) => {
+                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
+                    *owns = true;
+                    self.site(desk).owners[usize::from(group.0)] = Some(me);
+                }
+            }
+            Sighting::GroupGiven(group) => {
+                if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
+                    *owns = false;
+                    let owner = &mut self.site(desk).owners[usize::from(group.0)];
+                    *owner = owner.filter(|owner| *owner != me);
+                }
+            }
+            Sighting::Resource { resource, state } => {
+                let place = usize::from(resource.0);
+                if place >= self.states.len() {
+                    self.states.resize(place + 1, ResourceState::Offline);
+                }
+                self.states[place] = state;
+            }
+            Sighting::Applied { digest, .. } => desk.fold(digest),
+            _ => {}
+        }
+        desk.tell_news(ClusterNews::Observed(observation));
+    }
+
+    /// Passes on what the service waits for, until there is nothing more. While it stands still only its disk
+    /// driver is told anything.
+    pub(super) fn drain(&mut self, desk: &mut Desk<'_>) {
+        let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
+            ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
+            _ => false,
+        };
+        for _ in 0..ANSWERS_MAX {
+            let answer = match self.hung {
+                false => self.answers.pop_front(),
+                true => {
+                    let place = self.answers.iter().position(is_for_a_driver);
+                    place.and_then(|place| self.answers.remove(place))
+                }
+            };
+            let Some(answer) = answer else { return };
+            self.input(answer, desk);
+        }
+    }
+
+    /// Something that had a time of its own has come.
+    pub(super) fn comes_due(&mut self, what: Due, desk: &mut Desk<'_>) {
+        match what {
+            Due::Answer(answer) => self.answers.push_back(answer),
+            Due::Mounted(ticket, disk) => {
+                let result = self.mounted(disk, desk);
+                self.answers.push_back(ClusterInput::Scsi { ticket, result });
+            }
+            Due::Step { resource, call, online } => self.step(resource, call, online, desk),
+        }
+    }
+
+    pub(super) fn end_all_resources(&mut self, desk: &mut Desk<'_>) {
+        // Addresses first: a node that is no member any more releases no names.
+        let addresses: Vec<ResourceId> = self.attached().map(|(r, _, _)| r).collect();
+        let all = (0..self.dlls.len() as u16).rev().map(ResourceId);
+        for resource in addresses.into_iter().chain(all) {
+            self.call(resource, ResourceCall::Terminate, desk);
+        }
+    }
+}

@@ -1,0 +1,547 @@
+//! What must hold of clusters.
+
+use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
+use super::grammar::WHICH;
+use super::now::{group_online, name_of, resource, state_of};
+use super::plan::{ClusterPlanExt, ClusterRef};
+use super::reading::refs::group_named;
+use super::steps::checkpointed_key;
+use super::watch::{ClusterWatch, Loss, SiteWatch};
+use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost};
+use crate::model::news::ClusterNews;
+use crate::model::reading::node_of;
+use crate::model::reading::refs::{
+    all_named, cluster_named, node_target, read_member, resource_named,
+};
+use crate::{GroupId, NodeId, ResourceId, ResourceState};
+use winstorm_base::figures::so_many;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_registry::{Caller, EVERYONE, KeyPath};
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::{
+    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word,
+    values, word,
+};
+use winstorm_sim::{HostId, Life, What, World};
+
+/// Losses that a verdict names one by one.
+const LOSSES_MAX: usize = 3;
+
+/// Those most used come first.
+pub static CONDITIONS: &[Word<Condition>] = &[
+    word(
+        key("group_online", Either(ONLINE), ONLINE_DOC),
+        "The application that users need is there, on whichever node.",
+        |build, entry| group_is_online(build, &entry.node),
+    ),
+    table_word(
+        key("group_owner", Table(&GROUP_OWNER), "A node owns a group."),
+        "The node beside the group's name in Cluster Administrator.",
+        |build, table| {
+            let (cluster, group) = group_named(build, table.get("group")?)?;
+            let node = read_member(build, cluster, table.get("node")?)?;
+            let words = build.words();
+            let owner = describe_node(&words, build.plan.cluster(cluster), node);
+            let says = format!("{owner} owns {}", describe_group(&words, cluster, group));
+            let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
+            Some(level(build, cluster, says, now, move |site, view| {
+                Some(format!("its owner is {}", node_name(site, site.owner(group), view)))
+            }))
+        },
+    ),
+    table_word(
+        key("resource_state", Table(&RESOURCE_STATE), "A resource is in a state."),
+        "The word in the column \"State\" of Cluster Administrator.",
+        |build, table| {
+            let (cluster, id) = resource_named(build, table.get("resource")?)?;
+            let wanted = table.value("state")?;
+            let says = format!(
+                "{} is {}",
+                describe_resource(&build.words(), cluster, id),
+                state_word(wanted)
+            );
+            let state = move |site: &ClusterSite, world: &World| {
+                state_of(id, site, world).unwrap_or(ResourceState::Offline)
+            };
+            let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
+            Some(level(build, cluster, says, now, move |site, view| {
+                let name = name_of(id, site, view.world);
+                Some(match resource(id, site, view.world) {
+                    None => format!("{name} is deleted"),
+                    Some(_) => format!("{name} is {}", state_word(state(site, view.world))),
+                })
+            }))
+        },
+    ),
+    table_word(
+        key(
+            "resources_online",
+            Table(&RESOURCES_ONLINE),
+            "So many resources of a group are online.",
+        ),
+        "How much of a large group, such as a file server with a thousand shares, is there already.",
+        |build, table| {
+            let range = build.count_range(table, ["at_least", "at_most"], true);
+            let (cluster, group) = group_named(build, table.get("group")?)?;
+            let there = move |site: &ClusterSite, world: &World| {
+                let owner = site.owner(group).and_then(|owner| site.host(owner));
+                let part = owner.and_then(|host| world.host(host).cluster());
+                part.map_or(0, |part| part.online_in(group)) as u64
+            };
+            let (many, group) = (
+                amounts::limits(range, "resource"),
+                describe_group(&build.words(), cluster, group),
+            );
+            let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
+            Some(level(
+                build,
+                cluster,
+                format!("{many} of {group} online"),
+                now,
+                move |site, view| Some(format!("{} online", there(site, view.world))),
+            ))
+        },
+    ),
+    word(
+        key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
+        "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
+        |build, entry| {
+            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
+            let name = &build.plan.cluster(cluster).name;
+            let says = format!("no group of {name} has two owners");
+            let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
+            Some(level(build, cluster, says, now, |site, view| {
+                let (group, owners) = contested(site, view.world)?;
+                let name = &site.spec().config.groups[usize::from(group.0)].name;
+                Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
+            }))
+        },
+    ),
+    word(
+        key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
+        "At least one node runs and has the quorum: there is a cluster to speak of.",
+        |build, entry| {
+            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
+            let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
+            let now = |site: &ClusterSite, world: &World| up(site, world).next().is_some();
+            let condition = level(build, cluster, says, now, |_, _| None);
+            // That nodes are not up can be said of nodes that never were.
+            Some(Condition { about: Vec::new(), ..condition })
+        },
+    ),
+    word(
+        key("nodes_up", Table(&NODES_UP), "Nodes are up in a cluster."),
+        "How many nodes Cluster Administrator shows without a red cross.",
+        |build, entry| nodes_up(build, entry.node.table()?, entry.key_span),
+    ),
+    table_word(
+        key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
+        "If the machine died now, the other one would start the program with the same settings.",
+        |build, table| {
+            let (cluster, id) = resource_named(build, table.get("resource")?)?;
+            let key = checkpointed_key(build, cluster, id, table.get("key"))?;
+            let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
+            let whose = describe_resource(&build.words(), cluster, id);
+            let says = format!("{what} of {whose} is saved as its owner has it");
+            let about = build.plan.cluster(cluster).hosts.clone();
+            let concerns = |what: &What| {
+                let key = matches!(what.news(), Some(ClusterNews::Key { .. }));
+                key || what.moves_roles()
+                    || matches!(what, What::Registry | What::Up | What::Down(_))
+            };
+            let now = move |view: &View<'_>| {
+                let site = &view.world.clusters()[cluster.index()];
+                Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
+            };
+            Some(Condition::level(says, about, concerns, now, |_| None))
+        },
+    ),
+    word(
+        key("lost_changes", Table(&LOST_CHANGES), "Changes of checkpointed keys that are lost."),
+        "Settings that somebody made and that nobody has any more after a failover.",
+        |build, entry| lost_changes(build, entry.node.table()?, entry.key_span),
+    ),
+    table_word(
+        key("downtime", Table(&DOWNTIME), "The longest time without a group."),
+        "How long users had to do without the application at a stretch.",
+        downtime,
+    ),
+    word(
+        key("no_violation", Either(ANY_CLUSTER), "No rule of a cluster is broken."),
+        "Nothing happened that must never happen in a cluster, whatever breaks.",
+        |build, entry| {
+            let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
+            Some(no_violation(build, cluster, Vec::new()))
+        },
+    ),
+    word(
+        key("violation_only", Either(VIOLATION_ONLY), "None but by these documented faults."),
+        "The version has a known bug, and nothing else goes wrong.",
+        |build, entry| {
+            let list = entry.node.or_key("only")?;
+            let names: Vec<Option<String>> =
+                list.items().iter().map(|item| documented(build, item)).collect();
+            let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
+            let except: Option<Vec<String>> = names.into_iter().collect();
+            Some(no_violation(build, cluster, except?))
+        },
+    ),
+    word(
+        key("violation_seen", Either(SEEN), SEEN_DOC),
+        "The known bug shows, as its Knowledge Base article says.",
+        |build, entry| {
+            let quirk = documented(build, entry.node.or_key("by")?)?;
+            let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
+            let name = &build.plan.cluster(cluster).name;
+            let says = format!("{quirk} breaks a rule of cluster {name}");
+            Some(breach(build, cluster, says, vec![quirk], true))
+        },
+    ),
+];
+
+/// Documented faults that a scenario expects to break rules of a cluster.
+pub struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
+
+const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
+const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";
+const SEEN_DOC: &str = "A documented fault, such as Q289863, has broken a rule.";
+/// A table, or a name alone.
+const ONLINE: &[Kind] = &[Table(&GROUP_ONLINE), Refs("group")];
+/// A list of articles, or a table with the cluster too.
+const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(&VIOLATIONS)];
+/// An article, or a table with the cluster too.
+const SEEN: &[Kind] = &[Text, Table(&VIOLATION)];
+
+static GROUP_ONLINE: Spec = spec(
+    "a group online",
+    &[
+        must("group", Refs("group"), "Which groups."),
+        key("on", Ref("host"), "On which node. Default: any."),
+    ],
+);
+static GROUP_OWNER: Spec = spec(
+    "an owner of a group",
+    &[must("group", Ref("group"), "The group."), must("node", Ref("host"), "The node.")],
+);
+static RESOURCE_STATE: Spec = spec(
+    "a state of a resource",
+    &[
+        must("resource", Ref("resource"), "The resource."),
+        must("state", ResourceState::KIND, "The state."),
+    ],
+);
+static RESOURCES_ONLINE: Spec = spec(
+    "a number of resources online",
+    &[
+        must("group", Ref("group"), "The group; resources made while the cluster runs count too."),
+        key("at_least", Number(0, 65_535), "Not fewer."),
+        key("at_most", Number(0, 65_535), "Not more."),
+    ],
+);
+static NODES_UP: Spec = spec(
+    "nodes that are up",
+    &[
+        WHICH,
+        key("nodes", Hosts, "These at least."),
+        key("at_least", Number(0, 64), "Not fewer."),
+        key("at_most", Number(0, 64), "Not more."),
+    ],
+);
+static CHECKPOINT_EQUALS: Spec = spec(
+    "a checkpoint that is current",
+    &[
+        must("resource", Ref("resource"), "The resource."),
+        key("key", Text, "The key. Default: every key of the resource."),
+    ],
+);
+static LOST_CHANGES: Spec = spec(
+    "lost changes",
+    &[
+        key("resource", Ref("resource"), "Of this resource's keys. Default: of all."),
+        WHICH,
+        key("at_least", Number(0, 1_000_000_000), "Not fewer."),
+        key("at_most", Number(0, 1_000_000_000), "Not more."),
+    ],
+);
+static DOWNTIME: Spec = spec(
+    "a time without a group",
+    &[
+        must("group", Ref("group"), "The group."),
+        key("at_least", Duration, "Not less than this."),
+        key("at_most", Duration, "Not more."),
+    ],
+);
+static VIOLATIONS: Spec = spec(
+    "rules that hold",
+    &[WHICH, must("only", List(&Text), "Documented faults that may break them, such as Q289863.")],
+);
+static VIOLATION: Spec = spec(
+    "a rule that was broken",
+    &[WHICH, must("by", Text, "The documented fault that broke it, such as Q289863.")],
+);
+
+/// Something of a cluster that is true or false at every moment.
+fn level(
+    build: &Build<'_>,
+    cluster: ClusterRef,
+    says: String,
+    now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
+    found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
+) -> Condition {
+    let about = build.plan.cluster(cluster).hosts.clone();
+    let concerns = |what: &What| {
+        let service = what.moves_roles() || what.news() == Some(&ClusterNews::Up);
+        service || matches!(what, What::Up | What::Down(_))
+    };
+    let site = cluster.index();
+    let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
+    Condition::level(says, about, concerns, now, move |view| {
+        found(&view.world.clusters()[site], view)
+    })
+}
+
+/// Something of a cluster that is judged by what was seen in a stretch of time.
+fn stretch(
+    build: &Build<'_>,
+    cluster: ClusterRef,
+    says: String,
+    is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
+    judge: impl Fn(&SiteWatch, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
+) -> Condition {
+    let about = build.plan.cluster(cluster).hosts.clone();
+    Condition::new(
+        says,
+        about,
+        How::Stretch(Stretch {
+            judge: Box::new(move |view, within| match view.seen::<ClusterWatch>() {
+                Some(watch) => judge(&watch.sites[cluster.index()], within),
+                None => (false, "nobody watched the cluster".to_string()),
+            }),
+            open: Box::new(|_| None),
+            is_final: Box::new(is_final),
+        }),
+    )
+}
+
+/// What was found in all of a stretch of time.
+fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
+    format!("{what} from {from} to {until}")
+}
+
+/// The number of the article that documents a fault.
+fn documented(build: &mut Build<'_>, node: &Item) -> Option<String> {
+    let text = node.text()?;
+    if !values::is_article(text) {
+        let message = format!("`{text}` is no documented fault");
+        build.out.refuse(node.span, message, "write the number of its article: \"Q289863\"");
+        return None;
+    }
+    Some(text.to_string())
+}
+
+fn node_name<'a>(site: &ClusterSite, node: Option<NodeId>, view: &View<'a>) -> &'a str {
+    let host = node.and_then(|node| site.host(node));
+    host.map_or("nobody", |host| view.plan.hosts[host.0 as usize].name.as_str())
+}
+
+fn state_word(state: ResourceState) -> &'static str {
+    match state {
+        ResourceState::Offline => "offline",
+        ResourceState::OnlinePending => "on its way online",
+        ResourceState::Online => "online",
+        ResourceState::OfflinePending => "on its way offline",
+        ResourceState::Failed => "failed",
+    }
+}
+
+fn group_is_online(build: &mut Build<'_>, node: &Item) -> Option<Condition> {
+    let (cluster, groups) = all_named(build, "group", node.or_key("group")?, group_named)?;
+    let on = node.keys().optional("on", |node| read_member(build, cluster, node))?;
+    let words = build.words();
+    let names: Vec<String> = groups.iter().map(|g| describe_group(&words, cluster, *g)).collect();
+    let where_to = on.map(|on| describe_node(&words, build.plan.cluster(cluster), on));
+    let where_to = where_to.map_or(String::new(), |on| format!(" on {on}"));
+    let is = if names.len() == 1 { "is" } else { "are" };
+    let says = format!("{} {is} online{where_to}", names.join(", "));
+    let there = move |group: GroupId, site: &ClusterSite, world: &World| {
+        group_online(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
+    };
+    let all = groups.clone();
+    let now =
+        move |site: &ClusterSite, world: &World| all.iter().all(|group| there(*group, site, world));
+    Some(level(build, cluster, says, now, move |site, view| {
+        let odd = groups.iter().find(|group| !there(**group, site, view.world));
+        let group = *odd.or(groups.first())?;
+        let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
+        let owner = node_name(site, site.owner(group), view);
+        let host = site.owner(group).and_then(|owner| site.host(owner));
+        let service = host.and_then(|host| view.world.host(host).cluster()?.service());
+        let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
+        Some(match (group_online(group, site, view.world), is_empty) {
+            (true, _) => format!("{name} is online on {owner}"),
+            (false, true) => format!("{name} has no resources, and such a group is offline"),
+            (false, false) => format!("{name} is not online; its owner is {owner}"),
+        })
+    }))
+}
+
+/// A group that two live nodes own, and these nodes.
+fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
+    let owns = |host: &HostId, group| {
+        let host = world.host(*host);
+        let part = host.cluster().filter(|part| part.is_awake());
+        host.life() == Life::On && part.is_some_and(|part| part.owns(group))
+    };
+    let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId).map(|group| {
+        let owners = site.spec().hosts.iter().filter(|host| owns(host, group));
+        (group, owners.map(|host| HostRef(host.0)).collect::<Vec<_>>())
+    });
+    groups.find(|(_, owners)| owners.len() > 1)
+}
+
+/// Nodes that are up, and members as they themselves see it.
+fn up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
+    (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
+        let host = world.host(host);
+        let service = host.cluster()?.service()?;
+        (service.is_member() && host.life() != Life::Off).then_some(node)
+    })
+}
+
+fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
+    let nodes = table.get("nodes");
+    let range = build.count_range(table, ["at_least", "at_most"], false);
+    if nodes.is_none() && range.is_open() {
+        build.out.refuse(span, "nothing is said about the nodes", "add nodes, at_least or at_most");
+    }
+    let (cluster, nodes) = match nodes {
+        Some(node) => {
+            let (cluster, target) = node_target(build, node)?;
+            let plan = build.plan.cluster(cluster).clone();
+            let ids = target.hosts.iter().filter_map(|h| node_of(build, &plan, *h, node.span));
+            (cluster, ids.collect::<Vec<NodeId>>())
+        }
+        None => (cluster_named(build, table.get("cluster"), span)?, Vec::new()),
+    };
+    let plan = build.plan.cluster(cluster);
+    let who = match nodes.is_empty() {
+        true => amounts::limits(range, "node"),
+        false => describe_nodes(&build.words(), plan, &nodes),
+    };
+    let says = format!("{who} up in cluster {}", plan.name);
+    let now = move |site: &ClusterSite, world: &World| {
+        let there: Vec<NodeId> = up(site, world).collect();
+        nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
+    };
+    let condition = level(build, cluster, says, now, |site, view| {
+        let there = up(site, view.world).filter_map(|node| site.host(node));
+        let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
+        Some(format!("up: {}", hosts_by_name(view.plan, &there)))
+    });
+    Some(Condition { about: Vec::new(), ..condition })
+}
+
+/// Whether the checkpoint files of a resource hold what its owner's registry holds.
+fn checkpoint_equals(
+    site: &ClusterSite,
+    id: ResourceId,
+    key: Option<&str>,
+    world: &World,
+) -> Option<bool> {
+    let owner = super::now::owner_of(id, site, world).and_then(|owner| site.host(owner))?;
+    let host = world.host(owner);
+    let (service, system) = (host.cluster()?.service()?, host.system()?);
+    let disk = site.spec().config.quorum_disk().and_then(|disk| site.signature(disk))?;
+    let database = service.database();
+    let wanted = key.and_then(|key| KeyPath::parse(key).ok());
+    let all = database.checkpoints(id);
+    let mut all = all.iter().filter(|(_, key)| wanted.as_ref().is_none_or(|w| w == key)).peekable();
+    let caller = Caller { process: "", account: EVERYONE };
+    all.peek()?;
+    Some(all.all(|(number, key)| {
+        let file = site.bus(world).file_bytes(disk, &database.checkpoint_file(id, *number));
+        system.registry().save(key, caller).is_ok_and(|bytes| bytes == file)
+    }))
+}
+
+fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
+    let found = table.optional("resource", |node| resource_named(build, node))?;
+    let range = build.count_range(table, ["at_least", "at_most"], true);
+    let (cluster, id) = match found {
+        Some((cluster, id)) => (cluster, Some(id)),
+        None => (cluster_named(build, table.get("cluster"), span)?, None),
+    };
+    let name = || build.plan.cluster(cluster).name.clone();
+    let of = id.map_or_else(name, |id| describe_resource(&build.words(), cluster, id));
+    let many = amounts::limits(range, "change");
+    let says = format!("{many} of checkpointed keys of {of} are lost");
+    let is_final = move |holds| range.is_final(holds);
+    Some(stretch(build, cluster, says, is_final, move |seen, within| {
+        let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
+        let mut losses = seen.lost(id, within);
+        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(Loss::text).collect();
+        let rest: u64 = losses.map(|loss| loss.count).sum();
+        let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
+        let why = named.join("; ") + &rest;
+        let why = if why.is_empty() { why } else { format!(": {why}") };
+        let text = during(&format!("{} lost", so_many(lost, "change")), within);
+        (range.holds(lost), text + &why)
+    }))
+}
+
+fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let node = table.get("group")?;
+    let found = group_named(build, node);
+    let range = build.bounds(table, "a downtime", node.span);
+    let (cluster, group) = found?;
+    let (who, long) =
+        (describe_group(&build.words(), cluster, group), range.in_words(", ", amounts::time));
+    let is_final = move |holds| range.is_final(holds);
+    let says = format!("{who} is away for {long}");
+    let mut condition = stretch(build, cluster, says, is_final, move |seen, within| {
+        let absence = seen.longest_absence(group, within);
+        let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
+        let why = absence.map_or(String::new(), |(_, absence)| {
+            let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
+            let gave_up: String = gave_up.collect();
+            format!(": since {}: {}{gave_up}", absence.from, absence.why)
+        });
+        (range.holds(longest), during(&format!("not online for {longest} at most"), within) + &why)
+    });
+    if let How::Stretch(stretch) = &mut condition.how {
+        stretch.open = Box::new(move |view| {
+            let seen = &view.seen::<ClusterWatch>()?.sites[cluster.index()];
+            (!seen.was_online(group)).then_some("the group was never online")
+        });
+    }
+    Some(condition)
+}
+
+/// No rule is broken, but by these documented faults.
+fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
+    let name = &build.plan.cluster(cluster).name;
+    let but = if except.is_empty() { "" } else { " but by " };
+    let says = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
+    breach(build, cluster, says, except, false)
+}
+
+/// A rule is broken by one of these documented faults, if that is `wanted`; else none is by anything else.
+fn breach(
+    build: &Build<'_>,
+    of: ClusterRef,
+    says: String,
+    by: Vec<String>,
+    wanted: bool,
+) -> Condition {
+    let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
+    let none = if wanted { "nothing of the kind" } else { "nothing broken" };
+    let condition = stretch(build, of, says, is_final, move |seen, within| {
+        let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
+        let found = seen.breaches(within).find(|breach| is_listed(breach.quirk) == wanted);
+        found.map_or_else(|| (!wanted, during(none, within)), |breach| (wanted, breach.text()))
+    });
+    condition.tells(fact)
+}

@@ -1,0 +1,334 @@
+//! What administrators and programs change in the configuration of a cluster: new resources, properties,
+//! values in the cluster registry.
+
+use super::ClusterWorld;
+use super::explain::{describe_group, describe_resource};
+use super::grammar::WHICH;
+use super::now::{member, service};
+use super::plan::{ClusterPlanExt, ClusterRef};
+use super::reading::resources::{PROPERTIES, plain_kind};
+use super::steps::{THROUGH, ask, request, through};
+use crate::model::reading::refs::{cluster_named, group_named, resource_named};
+use crate::{
+    ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
+};
+use winstorm_registry::Value as Data;
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::{Span, Table, Toml};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Spec, data, key, must, spec};
+use winstorm_scenario::{Build, Step, Word, amounts, data_of, value_name, word};
+
+pub(super) const CREATE_RESOURCE: Word<Step> = word(
+    key("create_resource", Table(&CREATE_RESOURCE_KEYS), "Creates a resource."),
+    "A new service or share is to go with the group from node to node.",
+    |build, entry| create_resource(build, entry.node.table()?, entry.key_span),
+);
+
+pub(super) const CREATE_SHARES: Word<Step> = word(
+    key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many file shares."),
+    "Every user gets a home directory of his own on the clustered file server.",
+    |build, entry| create_shares(build, entry.node.table()?, entry.key_span),
+);
+
+pub(super) const SET_PROPERTY: Word<Step> = word(
+    key("set_property", Table(&SET_PROPERTY_KEYS), "Sets a property of a group or resource."),
+    "An administrator changes how often a service is restarted before its group moves.",
+    |build, entry| set_property(build, entry.node.table()?, entry.key_span),
+);
+
+pub(super) const CLUSTER_REGISTRY: Word<Step> = word(
+    key("cluster_registry", Table(&CLUSTER_REGISTRY_KEYS), "Changes the cluster registry."),
+    "A program that knows the cluster keeps its settings there: every node has them at once.",
+    |build, entry| cluster_registry(build, entry.node.table()?, entry.key_span),
+);
+
+static SET_PROPERTY_KEYS: Spec = spec(
+    "a change of a property",
+    &[
+        key("resource", Ref("resource"), "Of a resource."),
+        key("group", Ref("group"), "Of a group."),
+        must("property", Text, "Its name, such as RestartThreshold."),
+        data("value", "A number, a text, or a list of texts."),
+    ],
+);
+static CREATE_RESOURCE_KEYS: Spec = Spec {
+    more: &[
+        must(
+            "type",
+            Word(&["file-share", "generic-service", "generic-application"]),
+            "What it is.",
+        ),
+        key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
+        key("service", Text, "The service of a generic-service."),
+        key("command", Text, "What a generic-application starts."),
+        key("share", Text, "The name of a file-share."),
+        key("path", Text, "The folder of a file-share."),
+    ],
+    ..spec(
+        "a created resource",
+        &[
+            must("group", Ref("group"), "Its group."),
+            must("resource", Text, "What it is called."),
+            THROUGH,
+        ],
+    )
+};
+static CREATE_SHARES_KEYS: Spec = spec(
+    "created file shares",
+    &[
+        must("group", Ref("group"), "Their group."),
+        must("count", Number(1, 5000), "How many."),
+        must("path", Text, "The folder; {n} stands for the share's number."),
+        key("share", Text, "Their names. Default share-{n}."),
+        key("depends_on", List(&Ref("resource")), "Resources of the group that come before them."),
+    ],
+);
+static CLUSTER_REGISTRY_KEYS: Spec = spec(
+    "a change of the cluster registry",
+    &[
+        WHICH,
+        must("key", Text, "The key, relative to HKLM\\Cluster."),
+        key("value", Text, "The value's name. Default: the key's default value."),
+        data("data", "The data. Default: the value is deleted."),
+        THROUGH,
+    ],
+);
+
+/// Properties of every resource that can be set, as the SDK writes them.
+const RESOURCE_PROPERTIES: [&str; 10] = [
+    "LooksAlivePollInterval",
+    "IsAlivePollInterval",
+    "PendingTimeout",
+    "RestartAction",
+    "RestartThreshold",
+    "RestartPeriod",
+    "RestartDelay",
+    "RetryPeriodOnFailure",
+    "SeparateMonitor",
+    "PersistentState",
+];
+/// Properties of an IP Address that can be set (SDK: its private properties).
+const ADDRESS_PROPERTIES: [&str; 1] = ["EnableNetBIOS"];
+/// Properties of a group that can be set.
+const GROUP_PROPERTIES: [&str; 7] = [
+    "FailoverThreshold",
+    "FailoverPeriod",
+    "AutoFailbackType",
+    "FailbackWindowStart",
+    "FailbackWindowEnd",
+    "PersistentState",
+    "PreferredOwners",
+];
+/// Those of them that are a type's own, and no common properties (SDK: resource common properties).
+const OWN: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
+
+fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+    /// Something in a cluster that has properties.
+    #[derive(Copy, Clone)]
+    enum Object {
+        Group(GroupId),
+        Resource(ResourceId),
+    }
+    if table.get("resource").is_some() == table.get("group").is_some() {
+        build.out.refuse(span, "a property belongs to one thing", "write `resource` or `group`");
+        return None;
+    }
+    let (cluster, object, what, known) = if let Some(node) = table.get("resource") {
+        let (cluster, id) = resource_named(build, node)?;
+        let is_ip = matches!(build.plan.cluster(cluster).kind(id), ResourceKind::IpAddress { .. });
+        let own: &[&str] = if is_ip { &ADDRESS_PROPERTIES } else { &[] };
+        (cluster, Object::Resource(id), "resource", [&RESOURCE_PROPERTIES, own].concat())
+    } else {
+        let (cluster, group) = group_named(build, table.get("group")?)?;
+        (cluster, Object::Group(group), "group", GROUP_PROPERTIES.to_vec())
+    };
+    let name = table.get("property")?;
+    let property = name.text()?.to_string();
+    if !known.contains(&property.as_str()) {
+        let mistake = Mistake::new(name.span, format!("a {what} has no property `{property}`"));
+        build.out.add(mistake.among(&property, "properties", &known));
+    }
+    let data = match table.get("value").map(|n| &n.value) {
+        Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
+        Some(Toml::Switch(on)) => Some(DbData::Number(u32::from(*on))),
+        Some(Toml::Text(text)) => Some(DbData::Text(text.clone())),
+        Some(Toml::List(items)) => {
+            let texts = items.iter().map(|n| n.text().map(str::to_string));
+            texts.collect::<Option<Vec<String>>>().map(DbData::Texts)
+        }
+        _ => None,
+    };
+    let Some(data) = data else {
+        let span = table.span_or("value", name.span);
+        let message = format!("`{property}` needs a value");
+        build.out.refuse(span, message, "write a number, a text or a list of texts");
+        return None;
+    };
+    let whose = match object {
+        Object::Group(group) => describe_group(&build.words(), cluster, group),
+        Object::Resource(resource) => describe_resource(&build.words(), cluster, resource),
+    };
+    let says = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
+    Some(Step::new(says, move |stage| {
+        let host = member(&stage.world.clusters()[cluster.index()], stage.world);
+        let Some(service) = host.and_then(|host| service(host, stage.world)) else {
+            return stage.remark("nothing comes of it: no node answers");
+        };
+        let (database, data) = (service.database(), data.clone());
+        let change = match object {
+            Object::Group(group) => database.set_group(group, &property, data),
+            Object::Resource(id) if OWN.contains(&property.as_str()) => {
+                database.set_parameter(id, &property, data)
+            }
+            Object::Resource(id) => database.set_resource(id, &property, data),
+        };
+        request(host, &Control::ChangeDatabase(vec![change]), stage);
+    }))
+}
+
+/// A program that knows the cluster, or an administrator, changes the cluster hive.
+fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+    let cluster = cluster_named(build, table.get("cluster"), span);
+    let path = table.get("key").and_then(|n| build.registry_key(n));
+    let name = table.text("value").unwrap_or_default().to_string();
+    let data = table.get("data").map(|n| (n, build.registry_data(n)));
+    let (cluster, path) = (cluster?, path?);
+    let key = path.as_str().to_string();
+    let of = format!("{} of {key}", value_name(&name));
+    let (what, change) = match data {
+        None => (format!("{of} deleted"), DbChange::DeleteValue { key, name }),
+        Some((node, data)) => {
+            let data = data?;
+            let what = format!("{of} set to {}", data_of(&data));
+            let data = match data {
+                Data::Dword(n) => DbData::Number(n),
+                Data::Sz(text) => DbData::Text(text.to_string()),
+                Data::MultiSz(list) => {
+                    DbData::Texts(list.iter().map(|text| text.to_string()).collect())
+                }
+                Data::Binary(bytes) => DbData::Bytes(bytes.to_vec()),
+                _ => {
+                    let message = "the cluster registry has no such kind of value";
+                    let hint = "write a number, a text, a list or { hex = .. }";
+                    build.out.refuse(node.span, message, hint);
+                    return None;
+                }
+            };
+            (what, DbChange::SetValue { key, name, data })
+        }
+    };
+    let through = through(build, cluster, table);
+    let what = format!("the cluster registry is changed: {what}");
+    Some(ask(build, cluster, through, what, Control::ChangeDatabase(vec![change]), |_| None))
+}
+
+/// The group of a step, and the resources of it that others come to depend on.
+fn place_of(
+    build: &mut Build<'_>,
+    table: &Table,
+) -> Option<(ClusterRef, GroupId, Option<Vec<ResourceId>>)> {
+    let (cluster, group) = group_named(build, table.get("group")?)?;
+    let found = table.items("depends_on").iter().map(|node| {
+        let (text, (other, resource)) = (node.text()?, resource_named(build, node)?);
+        let config = &build.plan.cluster(other).config;
+        if other != cluster || config.resources[usize::from(resource.0)].group != group {
+            let message = format!("`{text}` is in another group");
+            build.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
+            return None;
+        }
+        Some(resource)
+    });
+    Some((cluster, group, found.collect()))
+}
+
+/// A share of NT 4.0 depends on a network name (Q171791).
+fn share_needs_a_name(
+    build: &mut Build<'_>,
+    cluster: ClusterRef,
+    depends_on: &[ResourceId],
+    table: &Table,
+    span: Span,
+) {
+    let plan = build.plan.cluster(cluster);
+    let is_name = |on: &ResourceId| matches!(plan.kind(*on), ResourceKind::NetworkName { .. });
+    let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
+    if nt40 && !depends_on.iter().any(is_name) {
+        let span = table.span_or("depends_on", span);
+        let message = "a file share depends on no network name";
+        build.out.refuse(span, message, "NT 4.0 demands one (Q171791): add it to `depends_on`");
+    }
+}
+
+fn create_resource(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = place_of(build, table)?;
+    let word = table.text("type")?;
+    let (_, needed, _) = PROPERTIES.iter().find(|(name, ..)| *name == word)?;
+    for key in needed.iter().filter(|key| table.get(key).is_none()) {
+        build.mistake(span, format!("a {word} needs the key `{key}`"));
+    }
+    let kind =
+        plain_kind(word, table).filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
+    if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
+        share_needs_a_name(build, cluster, on, table, span);
+    }
+    if let ResourceKind::GenericService { service, .. } = &kind {
+        let hosts = build.plan.cluster(cluster).hosts.clone();
+        build.have_program(&hosts, service, table.span("service"));
+    }
+    let name = table.text("resource")?;
+    let config = &build.plan.cluster(cluster).config;
+    if config.resources.iter().any(|r| r.name == name) {
+        let message = format!("there is a resource `{name}` already");
+        build.out.refuse(table.span("resource"), message, "error 5010");
+    }
+    Some(create(build, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
+}
+
+fn create_shares(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = place_of(build, table)?;
+    let depends_on = depends_on?;
+    share_needs_a_name(build, cluster, &depends_on, table, span);
+    let path = table.text("path")?;
+    let share = table.text("share").unwrap_or("share-{n}");
+    let count = table.count("count")?;
+    if let (true, Some(node)) = (count > 1 && !share.contains("{n}"), table.get("share")) {
+        let message = format!("{count} shares would be called `{share}`");
+        build.out.refuse(node.span, message, "use {n} in it");
+    }
+    let list = (1..=count).map(|n| {
+        let fill = |text: &str| text.replace("{n}", &n.to_string());
+        let kind = ResourceKind::FileShare { share: fill(share), path: fill(path) };
+        ResourceConfig::new(fill(share), kind, group, depends_on.clone())
+    });
+    Some(create(build, cluster, list.collect()))
+}
+
+/// Creates resources of one group, one after the other, and brings them online if their group is.
+fn create(build: &Build<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
+    let first = resources.first().map_or("?", |r| r.name.as_str());
+    let group = resources.first().map_or(GroupId(0), |r| r.group);
+    let count = amounts::plural(resources.len(), "resource");
+    let says = format!(
+        "{count} created in {}: {first}...",
+        describe_group(&build.words(), cluster, group)
+    );
+    Step::new(says, move |stage| {
+        let host = member(&stage.world.clusters()[cluster.index()], stage.world);
+        let service = host.and_then(|host| service(host, stage.world));
+        let created = service.and_then(|service| {
+            let database = service.database();
+            let mut created = database.create_resources(&resources, service.config()).ok()?;
+            for (id, changes) in &mut created {
+                // The wish comes with the resource: whoever owns the group starts it as soon as it knows of
+                // it.
+                let online = DbData::Number(1);
+                changes.push(database.set_resource(*id, "PersistentState", online));
+            }
+            Some(created)
+        });
+        for (_, changes) in created.unwrap_or_default() {
+            request(host, &Control::CreateResource(changes), stage);
+        }
+    })
+}

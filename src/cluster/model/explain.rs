@@ -1,0 +1,224 @@
+//! Clusters as they are set up, in words: nodes, networks, disks, then group by group what is in it.
+
+use super::grammar::SWITCHES;
+use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan};
+use crate::{
+    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD,
+    FAILOVER_THRESHOLD, Failback, GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig,
+    ResourceId, ResourceKind, RestartAction, StartSwitches,
+};
+use winstorm_netbios::wins::model::explain::server_lines;
+use winstorm_netbios::wins::model::plan::ClusteredWins;
+use winstorm_scenario::amounts::{drawn, plural, size, time};
+use winstorm_scenario::{Cells, Words, changes};
+
+/// The row of a cluster.
+pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
+    let config = &cluster.config;
+    let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
+    let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
+    lines.push(format!("nodes {}", nodes.join(", ")));
+    let networks: Vec<String> =
+        config.networks.iter().map(|n| format!("{} {}", n.name, role(n.role))).collect();
+    lines.push(format!("networks {}", networks.join(", ")));
+    lines.extend(disks(cluster));
+    lines.push(match config.quorum {
+        QuorumKind::Disk(id) => {
+            format!("quorum: resource {}", config.resources[usize::from(id.0)].name)
+        }
+        QuorumKind::Local => "quorum: local".to_string(),
+        QuorumKind::MajorityNodeSet => "quorum: majority node set".to_string(),
+    });
+    let switches = start_switches(&cluster.switches);
+    let with = if switches.is_empty() { switches } else { format!(" with {switches}") };
+    lines.push(format!("service starts {} after boot{with}", drawn(cluster.starts_after)));
+    lines.extend(changes("it has", &cluster.changed));
+    vec![cluster.name.clone(), lines.join("\n")]
+}
+
+/// The row of a group.
+pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
+    let group = &cluster.config.groups[place];
+    let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
+    let mut policy = Vec::new();
+    if !group.preferred_owners.is_empty() {
+        policy
+            .push(format!("prefers {}", describe_nodes(&words, cluster, &group.preferred_owners)));
+    }
+    policy.push(match group.failback {
+        Failback::Prevent => "never goes back".to_string(),
+        Failback::Immediate => "goes back at once".to_string(),
+        Failback::Window { start, end } => {
+            format!("goes back from {start:02}:00 to {end:02}:00")
+        }
+    });
+    if let Some(threshold) = group.failover_threshold
+        && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
+    {
+        let period = time(group.failover_period);
+        policy.push(format!("{} in {period} at most", plural(threshold as usize, "failover")));
+    }
+    if !group.online_at_start {
+        policy.push("offline at the start".to_string());
+    }
+    let mut lines = vec![policy.join(", ")];
+    lines.extend(own.map(|resource| one_resource(words, cluster, resource)));
+    let name = match words.plan.clusters().len() {
+        1 => group.name.clone(),
+        _ => format!("{}/{}", cluster.name, group.name),
+    };
+    vec![name, lines.join("\n")]
+}
+
+fn role(role: NetworkRole) -> &'static str {
+    match role {
+        NetworkRole::None => "unused",
+        NetworkRole::Internal => "between nodes",
+        NetworkRole::Client => "for clients",
+        NetworkRole::All => "for all",
+    }
+}
+
+fn disks(cluster: &ClusterPlan) -> Option<String> {
+    let one = |(DiskConfig { name, letter, signature }, plan): (&_, &SharedDiskPlan)| {
+        let dirty = if plan.dirty { ", dirty" } else { "" };
+        let check = plan.chkdsk.map_or(String::new(), |c| format!(", checked in {}", time(c)));
+        let size = size(plan.platter.capacity);
+        format!("{name} ({letter}:, {size}, signature {signature:08X}{check}{dirty})")
+    };
+    let texts = Vec::from_iter(cluster.config.disks.iter().zip(&cluster.disks).map(one));
+    (!texts.is_empty()).then(|| format!("disks {}", texts.join(", ")))
+}
+
+fn one_resource(words: &Words<'_>, cluster: &ClusterPlan, resource: &ResourceConfig) -> String {
+    let config = &cluster.config;
+    let mut text = format!("{}: {}", resource.name, kind(config, &resource.kind));
+    let name = |r: &crate::ResourceId| config.resources[usize::from(r.0)].name.as_str();
+    if !resource.depends_on.is_empty() {
+        let names: Vec<&str> = resource.depends_on.iter().map(name).collect();
+        text.push_str(&format!("; after {}", names.join(", ")));
+    }
+    if !resource.possible_owners.is_empty() {
+        text.push_str(&format!(
+            "; only on {}",
+            describe_nodes(&words, cluster, &resource.possible_owners)
+        ));
+    }
+    let profile = &config.profile;
+    let threshold = resource.restart_threshold.unwrap_or(profile.restart_threshold);
+    let period = time(resource.restart_period.unwrap_or(profile.restart_period));
+    match resource.restart_action {
+        RestartAction::None => text.push_str("; never restarted"),
+        RestartAction::Restart => text.push_str("; restarted alone"),
+        RestartAction::AffectGroup if resource.restart_threshold.is_some() => {
+            text.push_str(&format!("; {} in {period}", plural(threshold as usize, "restart")));
+        }
+        RestartAction::AffectGroup => {}
+    }
+    if let (ResourceKind::Wins { .. }, Some(index)) = (&resource.kind, cluster.wins) {
+        let wins = &words.plan.parts.of::<ClusteredWins>()[index].settings;
+        server_lines(words, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
+    }
+    if resource.separate_monitor {
+        text.push_str("; a monitor of its own");
+    }
+    if !resource.checkpoints.is_empty() {
+        text.push_str(&format!("; checkpoints {}", resource.checkpoints.join(", ")));
+    }
+    text
+}
+
+fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
+    let virtual_name = |on: bool| if on { ", sees the virtual name" } else { "" };
+    match kind {
+        ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
+            let disk = &config.disks[usize::from(disk.0)];
+            let skip = if *skip_chkdsk { ", never checked" } else { "" };
+            let only = if *conditional_mount { ", mounted only when clean" } else { "" };
+            format!("Physical Disk {} ({}:){skip}{only}", disk.name, disk.letter)
+        }
+        ResourceKind::IpAddress { address, network, netbios } => {
+            let network = &config.networks[usize::from(network.0)].name;
+            let netbios = if *netbios { "" } else { ", without NetBIOS" };
+            format!("IP Address {address} on {network}{netbios}")
+        }
+        ResourceKind::NetworkName { name } => format!("Network Name {name}"),
+        ResourceKind::GenericService { service, use_network_name } => {
+            format!("Generic Service {service}{}", virtual_name(*use_network_name))
+        }
+        ResourceKind::GenericApplication { command_line, use_network_name } => {
+            format!("Generic Application {command_line}{}", virtual_name(*use_network_name))
+        }
+        ResourceKind::FileShare { share, path } => format!("File Share {share} of {path}"),
+        ResourceKind::TimeService => "Time Service".to_string(),
+        ResourceKind::Wins { database_path, backup_path } => {
+            format!("WINS, database in {database_path}, backups in {backup_path}")
+        }
+        ResourceKind::Dhcp { database_path, backup_path } => {
+            format!("DHCP, database in {database_path}, backups in {backup_path}")
+        }
+    }
+}
+
+/// The host that is this node.
+pub fn describe_node<'a>(words: &'a Words<'_>, cluster: &ClusterPlan, node: NodeId) -> &'a str {
+    let place = usize::from(node.0).wrapping_sub(1);
+    cluster.hosts.get(place).map_or("?", |host| words.host(*host))
+}
+
+pub fn describe_nodes(words: &Words<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
+    Vec::from_iter(ids.iter().map(|id| describe_node(&words, cluster, *id))).join(", ")
+}
+
+pub fn describe_quorum_of(words: &Words<'_>, cluster: ClusterRef) -> String {
+    match words.plan.clusters().len() {
+        1 => "the quorum".to_string(),
+        _ => format!("the quorum of {}", words.plan.cluster(cluster).name),
+    }
+}
+
+pub fn describe_group(words: &Words<'_>, cluster: ClusterRef, group: GroupId) -> String {
+    let groups = &words.plan.cluster(cluster).config.groups;
+    let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
+    match name {
+        "Cluster Group" => "the Cluster Group".to_string(),
+        _ => format!("group {name}"),
+    }
+}
+
+pub fn describe_resource(words: &Words<'_>, cluster: ClusterRef, resource: ResourceId) -> String {
+    let resources = &words.plan.cluster(cluster).config.resources;
+    let name = resources.get(usize::from(resource.0)).map_or("?", |r| r.name.as_str());
+    format!("resource {name}")
+}
+
+pub fn describe_disks(words: &Words<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
+    let all = &words.plan.cluster(cluster).config.disks;
+    let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
+    let names: Vec<&str> = disks.iter().map(name).collect();
+    format!("disk {}", names.join(", "))
+}
+
+pub fn start_switches(switches: &StartSwitches) -> String {
+    let on = [switches.fix_quorum, switches.no_quorum_logging, switches.reset_quorum_log];
+    let alone = SWITCHES.into_iter().zip(on).filter_map(|(word, on)| on.then_some(word));
+    Vec::from_iter(alone.chain(switches.force_quorum.map(|_| "forcequorum"))).join(", ")
+}
+
+/// A version and its service pack: `NT 4.0 SP6`.
+pub(super) fn in_words(profile: &ClusterProfile) -> String {
+    let version = version_word(profile.version);
+    match profile.service_pack {
+        0 => version.to_string(),
+        sp => format!("{version} SP{sp}"),
+    }
+}
+
+/// A version: `NT 4.0`.
+pub(super) fn version_word(version: ClusterVersion) -> &'static str {
+    match version {
+        ClusterVersion::Nt40 => "NT 4.0",
+        ClusterVersion::W2k => "Windows 2000",
+        ClusterVersion::W2k3 => "Server 2003",
+    }
+}

@@ -1,0 +1,248 @@
+//! What can break in a cluster: adapters on its networks, the shared bus and its disks, resource monitors.
+
+use super::explain::{describe_disks, describe_resource};
+use super::now::owner_of;
+use super::plan::{ClusterPlanExt, ClusterRef};
+use super::reading::refs::disk_named;
+use super::{ANY_CLUSTER, ClusterWorld};
+use crate::model::reading::refs::{
+    all_named, cluster_named, network_named, node_target, resource_named,
+};
+use winstorm_base::{ActorId, Odds};
+use winstorm_scenario::document::Item;
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::{
+    Build, Choose, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word, off_already,
+    table_word, word,
+};
+use winstorm_sim::Life;
+use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
+use winstorm_sim::shared::{BusFault, Initiator, MediaError, Signature};
+
+/// Those most used come first.
+pub static FAULTS: &[Word<Fault>] = &[
+    word(
+        key(
+            "cut_network",
+            Either(CUT_KINDS),
+            "Adapters of nodes on a cluster network carry nothing.",
+        ),
+        "The cable of a network card is out, or its port at the switch is dead. Some cards fail by halves: they \
+         still send, and hear nothing, or the other way round.",
+        |build, entry| cut_network(build, &entry.node),
+    ),
+    word(
+        key("bus_reset", Either(ANY_CLUSTER), "Every reservation on the shared bus is broken."),
+        "A SCSI adapter resets the shared bus, as it does after an error: all reservations of disks are gone, and \
+         whoever owned one has to take it again before another does.",
+        |build, entry| {
+            let site = cluster_named(build, Some(&entry.node), entry.key_span)?.index();
+            let says = format!("the bus of {} is reset", build.plan.clusters()[site].name);
+            let fault = Fault::new(says, move |_, stage| {
+                let mut hosts = stage.world.clusters()[site].spec().hosts.iter();
+                let up = hosts.position(|&host| stage.world.host(host).life() == Life::On);
+                if let Some(node) = up {
+                    stage.world.reset_bus_by_fault(site, Initiator(node as u8), stage.sched);
+                }
+                Undo::NOTHING
+            });
+            Some(fault.over_at_once())
+        },
+    ),
+    word(
+        key("cable_pulled", Hosts, "Nodes are cut off from the shared disks."),
+        "The cable between a node and the shared disks comes loose: the node is well, and sees none of them.",
+        |build, entry| {
+            let (cluster, nodes) = node_target(build, &entry.node)?;
+            let who = build.words().target(&nodes);
+            let fault =
+                Fault::new(format!("{who} is cut off from the shared disks"), move |hit, stage| {
+                    pull_cables(cluster, hit, true, stage);
+                    Undo::by(move |hit, stage| {
+                        if off_already(&hit.hosts, stage.world).is_none() {
+                            // Somebody has switched the node on meanwhile, and it did miss its disks.
+                            hit.in_vain = None;
+                        }
+                        pull_cables(cluster, hit, false, stage);
+                    })
+                });
+            Some(Fault { hosts: Some(nodes), ..fault }.needs_power())
+        },
+    ),
+    word(
+        key("disk_failed", Refs("disk"), "Shared disks answer nobody."),
+        "A shared disk, or the whole array behind it, is dead for every node.",
+        |build, entry| {
+            disks(build, &entry.node, ("failed", "fails"), |disk, begins| {
+                Some(BusFault::DiskFailed { disk, failed: begins })
+            })
+        },
+    ),
+    word(
+        key("disk_full", Refs("disk"), "Shared disks accept no further write."),
+        "The last free space of a shared disk is used up. On the quorum disk that stops the whole cluster.",
+        |build, entry| {
+            disks(build, &entry.node, ("full", "is full"), |disk, begins| {
+                Some(BusFault::DiskFull { disk, full: begins })
+            })
+        },
+    ),
+    table_word(
+        key("disk_slow", Table(&SLOWER), "Operations on shared disks take longer."),
+        "The array rebuilds itself after a disk was replaced, or a backup reads all of it.",
+        |build, table| {
+            let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
+            let says = format!("takes {factor} times as long");
+            disks(build, table.get("disk")?, ("slow", &says), move |disk, begins| {
+                Some(BusFault::DiskSlow { disk, factor: if begins { factor } else { 1 } })
+            })
+        },
+    ),
+    word(
+        key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
+        "A volume was not closed properly. Whoever takes it next has chkdsk look through it first, which can take \
+         hours, and the group waits.",
+        |build, entry| {
+            let fault = disks(build, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
+                begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
+            })?;
+            let says = format!("the volume of {}", fault.says);
+            Some(Fault { says, ..fault }.over_at_once())
+        },
+    ),
+    word(
+        key("monitor_dies", Ref("resource"), "The resource monitor of a resource dies."),
+        "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and takes with it what \
+         it had started.",
+        |build, entry| {
+            let (cluster, id) = resource_named(build, &entry.node)?;
+            let resource = describe_resource(&build.words(), cluster, id);
+            let says = format!("the resource monitor of {resource} dies");
+            let fault = Fault::new(says, move |hit, stage| {
+                let site = &stage.world.clusters()[cluster.index()];
+                let owner = owner_of(id, site, stage.world).and_then(|owner| site.host(owner));
+                if let Some(host) = owner {
+                    stage.world.kill_monitor(host, id, stage.sched);
+                    hit.hosts.push(HostRef(host.0));
+                }
+                Undo::NOTHING
+            });
+            Some(fault.over_at_once())
+        },
+    ),
+];
+
+/// A table, or a name alone.
+const CUT_KINDS: &[Kind] = &[Table(&CUT), Ref("network")];
+
+static CUT: Spec = spec(
+    "a cut network",
+    &[
+        must("network", Ref("network"), "The network."),
+        key("nodes", Hosts, "Whose adapters. Default: those of every node."),
+        key("way", Word(&["both", "out", "in"]), "Which way is silent. Default both."),
+    ],
+);
+
+static SLOWER: Spec = spec(
+    "a slow shared disk",
+    &[
+        must("disk", Refs("disk"), "Which disks."),
+        must("factor", Number(2, 100_000), "How many times as long."),
+    ],
+);
+
+/// What a fault holds of a host whose adapter it cuts.
+const ADAPTER: &str = "adapter";
+
+fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
+    let (cluster, network) = network_named(build, node.or_key("network")?)?;
+    let nodes = match node.keys().get("nodes") {
+        Some(node) => {
+            let (other, nodes) = node_target(build, node)?;
+            if other != cluster {
+                build.mistake(node.span, "these are nodes of another cluster");
+            }
+            nodes
+        }
+        None => {
+            let hosts = build.plan.cluster(cluster).hosts.clone();
+            HostTarget { hosts, choose: Choose::All }
+        }
+    };
+    let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match node.keys().text("way") {
+        Some("out") => ("is not heard, but hears", Some(RuleScope::Sent)),
+        Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
+        _ => ("neither sends nor hears", None),
+    };
+    let plan = build.plan.cluster(cluster);
+    let name = &plan.config.networks[usize::from(network.0)].name;
+    let says = format!("{} {is} on network {name}", build.words().target(&nodes));
+    let fault = Fault::new(says, move |hit, stage| {
+        let Some(scope) = scope else {
+            hit.silences_hosts(stage.world);
+            return hit.at_each(stage, move |host, begins, stage| {
+                if stage.hold(host, ADAPTER, u32::from(network.0), begins) {
+                    stage.world.set_adapter(host.id(), network, !begins, stage.sched);
+                }
+            });
+        };
+        let subnet = stage.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
+        let how = Impairment::Loss(Odds { numerator: 1, denominator: 1 });
+        for host in hit.hosts.clone() {
+            let effect = RuleEffect::Impair { scope: scope(ActorId(host.0), subnet), how };
+            hit.rule(&format!("/{}", host.0), effect, stage);
+        }
+        Undo::NOTHING
+    });
+    Some(Fault { hosts: Some(nodes), ..fault })
+}
+
+/// What a fault holds of a host whose cable to the shared disks is out.
+const CABLE: &str = "cable";
+
+fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Stage<'_>) {
+    for host in &hit.hosts {
+        if !stage.hold(*host, CABLE, 0, out) {
+            continue;
+        }
+        let hosts = &stage.world.clusters()[cluster.index()].spec().hosts;
+        if let Some(node) = hosts.iter().position(|node| *node == host.id()) {
+            let fault = BusFault::NodeCable { node: Initiator(node as u8), out };
+            stage.world.bus_fault(cluster.index(), &fault, stage.sched);
+        }
+    }
+}
+
+/// A fault of shared disks, all of one cluster: what it is called while it lasts, and what happens to each
+/// disk at its begin, and at its end.
+fn disks(
+    build: &mut Build<'_>,
+    node: &Item,
+    (what, says): (&'static str, &str),
+    fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
+) -> Option<Fault> {
+    let (cluster, disks) = all_named(build, "disk", node, disk_named)?;
+    let says = format!("{} {says}", describe_disks(&build.words(), cluster, &disks));
+    // A disk is nobody's: what lasts of it is counted at the first node.
+    let first = *build.plan.cluster(cluster).hosts.first()?;
+    Some(Fault::new(says, move |_, stage| {
+        let disks = disks.clone();
+        let set_all = move |begins, stage: &mut Stage<'_>| {
+            for disk in &disks {
+                if !stage.hold(first, what, disk.0.into(), begins) {
+                    continue;
+                }
+                // As they stand on the bus now.
+                let bus = stage.world.bus(cluster.index());
+                let disk = bus.signatures().nth(usize::from(disk.0));
+                if let Some(fault) = disk.and_then(|disk| fault(disk, begins)) {
+                    stage.world.bus_fault(cluster.index(), &fault, stage.sched);
+                }
+            }
+        };
+        set_all(true, stage);
+        Undo::by(move |_, stage| set_all(false, stage))
+    }))
+}

@@ -1,0 +1,90 @@
+//! Clusters in simulated worlds, and what they say to the scenario language. The service beside it knows
+//! neither.
+
+mod acting;
+mod asked;
+mod conditions;
+mod configuration;
+mod explain;
+mod faults;
+mod grammar;
+pub mod measures;
+mod news;
+pub mod now;
+mod packets;
+pub mod plan;
+mod publish;
+mod reading;
+mod registry;
+mod repairs;
+mod resources;
+mod scenario;
+mod service;
+mod setup;
+mod site;
+mod steps;
+mod storage;
+pub mod watch;
+pub mod words;
+
+pub use asked::{ClusterWorld, ClusteredHost};
+pub use news::{ClusterNews, KeyEvent, key_number};
+pub use service::{CLUSTER_KEY, ClusterHost};
+pub use site::{ClusterSite, ClusterSpec};
+
+use crate::model::reading::servers::idle_at_clusters;
+use plan::ClusterPlanExt;
+use winstorm_scenario::grammar::Kind;
+use winstorm_scenario::metrics::catalogue::InvariantGroup;
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Protocol, Ruling, Watching};
+
+/// What clusters bring.
+pub static CLUSTER: Protocol = Protocol {
+    faults: faults::FAULTS,
+    steps: steps::STEPS,
+    conditions: conditions::CONDITIONS,
+    watching: Watching {
+        witness: watch::witness,
+        watcher: measures::watcher,
+        measures: &[(Heading::Failover, measures::MEASURES)],
+        ranks: &[("cluster.", Rank::First(30))],
+        charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
+        events: news::events,
+        rule_books: &[],
+        rules: Some(Ruling {
+            group: InvariantGroup {
+                title: "clusters keep their rules",
+                names: measures::RULES,
+                breaches: &measures::BREACHES,
+            },
+            apply_to: |plan| !plan.clusters().is_empty(),
+        }),
+        narrator: watch::narrator,
+        packet: packets::packet,
+        state: watch::state,
+        lane: watch::lane,
+    },
+    other_words: &[
+        (&["owner"], &["group_owner"]),
+        (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
+        (&["offline", "take_offline"], &["offline_group"]),
+        (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
+        (&["witness", "quorum_disk"], &["quorum"]),
+        (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
+        (&["kind"], &["type"]),
+        (&["type"], &["kind", "node_type"]),
+        (&["node", "nodetype", "mode"], &["node_type"]),
+        (&["disks", "storage", "volumes", "volume"], &["disk"]),
+        (&["failover", "move"], &["move_group", "roam", "roaming"]),
+    ],
+    setup: Some(&scenario::ClusterSetup),
+    checks: &[|build| idle_at_clusters(build)],
+    ..Protocol::NOTHING
+};
+
+/// What is done to clusters from outside.
+pub static REPAIRS: Protocol = Protocol { steps: repairs::STEPS, ..Protocol::NOTHING };
+
+/// The cluster that a switch or a name stands for.
+const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

@@ -1,0 +1,161 @@
+//! What the nodes of a cluster say to each other, in words.
+
+use crate::PORT;
+use crate::wire::{
+    ClusterBody, DbChange, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, Packet,
+    QuorumFileOperation, QuorumFileResult, RpcKind, Segment, Update, UpdateMessage, Wire,
+};
+use winstorm_base::figures::some_of;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::PacketWords;
+use winstorm_sim::net::PacketHeader;
+
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+    let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
+    // Rounds of one cluster, apart from those of others.
+    let round = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
+    Some(match packet.body {
+        ClusterBody::Heartbeat { .. } => PacketWords::routine("heartbeat", "a heartbeat"),
+        ClusterBody::Regroup(it) => {
+            let says =
+                format!("its part in regroup {}, stage {:?}", it.epoch, it.stage).to_lowercase();
+            PacketWords { transaction: Some(!round(it.epoch)), ..PacketWords::new("regroup", says) }
+        }
+        ClusterBody::Poison { .. } => {
+            PacketWords::new("poison", "a poison packet: it is no member")
+        }
+        ClusterBody::Leave { .. } => PacketWords::new("leave", "word that it leaves the cluster"),
+        ClusterBody::ShutsDown { .. } => PacketWords::new("shutdown", "word that it shuts down"),
+        ClusterBody::Probe(_) => PacketWords::new("probe", "a search for a sponsor"),
+        ClusterBody::Offer { .. } => PacketWords::new("offer", "a sponsor's answer"),
+        ClusterBody::Join(_) => PacketWords::new("join", "a request to join"),
+        ClusterBody::Refusal { error } => {
+            PacketWords::new("refusal", format!("a refusal: {error}"))
+        }
+        ClusterBody::Segment(it) if it.bytes.is_empty() => {
+            PacketWords::routine("ack", "an acknowledgement")
+        }
+        ClusterBody::Segment(it) => match call(&it).filter(|_| it.is_last()) {
+            Some(words) => PacketWords { transaction: words.transaction.map(round), ..words },
+            None => PacketWords::new(
+                "part of a call",
+                format!("{} bytes of a long call", it.bytes.len()),
+            ),
+        },
+        ClusterBody::Unknown { .. } => return None,
+    })
+}
+
+fn call(segment: &Segment<'_>) -> Option<PacketWords> {
+    if segment.kind == KIND_JOIN {
+        let says = match JoinMessage::decode(segment.bytes).ok()? {
+            JoinMessage::Snapshot { sequence, .. } => {
+                format!("the database as of update {sequence}")
+            }
+            JoinMessage::Loaded { .. } => "word that it has loaded the database".into(),
+            JoinMessage::Announcement { joiner, .. } => {
+                format!("word that node {} joins", joiner.0)
+            }
+            JoinMessage::Answer { joiner, .. } => format!("its vote on node {}", joiner.0),
+            JoinMessage::End { joiner, .. } => format!("the end of the join of node {}", joiner.0),
+            JoinMessage::Unknown { .. } => return None,
+        };
+        return Some(PacketWords::new("join", says));
+    }
+    Some(match RpcKind::decode(&[segment.kind]).ok()? {
+        RpcKind::GlobalUpdate => of_update(&UpdateMessage::decode(segment.bytes).ok()?),
+        RpcKind::Failover => match FailoverMessage::decode(segment.bytes).ok()? {
+            FailoverMessage::Request { what, .. } => PacketWords::new(
+                "request to owner",
+                format!("a request to the owner: {:?}", what.task),
+            ),
+            FailoverMessage::Answer { result, .. } => {
+                let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
+                PacketWords::new("owner's answer", format!("the owner's answer: {outcome}"))
+            }
+            FailoverMessage::Stopping => {
+                PacketWords::new("stopping", "word that it takes no more groups")
+            }
+        },
+        RpcKind::QuorumFile => of_file(&FileMessage::decode(segment.bytes).ok()?),
+        RpcKind::Checkpoint => PacketWords::new("recover", "an order to make all checkpoints anew"),
+    })
+}
+
+fn of_update(message: &UpdateMessage) -> PacketWords {
+    let numbered = |label: &str, sequence: u64, says: String| PacketWords {
+        about: vec![format!("update {sequence}")],
+        transaction: Some(sequence),
+        ..PacketWords::new(label, says)
+    };
+    match *message {
+        UpdateMessage::Ask { ref update, .. } => {
+            PacketWords::new("update wanted", format!("a wish: {}", content(update)))
+        }
+        UpdateMessage::Answer { .. } => PacketWords::new("update done", "the outcome of its wish"),
+        UpdateMessage::Request { .. } => {
+            PacketWords::new("lock request", "a request for the locker's lock")
+        }
+        UpdateMessage::Grant { sequence, .. } => {
+            numbered("lock", sequence, format!("the lock for update {sequence}"))
+        }
+        UpdateMessage::Apply(ref it) => numbered(
+            "update",
+            it.sequence,
+            format!("update {}: {}", it.sequence, content(&it.update)),
+        ),
+        UpdateMessage::Applied { sequence } => {
+            numbered("applied", sequence, format!("word that it has update {sequence}"))
+        }
+        UpdateMessage::Unlock { .. } => PacketWords::new("unlock", "the lock back"),
+        UpdateMessage::Report(ref it) => {
+            let (has, known) = (it.sequence, it.known.len());
+            numbered(
+                "report",
+                has,
+                format!("its report to the locker: it has update {has}, and hands in {known}"),
+            )
+        }
+        UpdateMessage::Repaired { .. } => {
+            PacketWords::new("repaired", "word that all members have the same updates")
+        }
+    }
+}
+
+fn content(update: &Update) -> String {
+    let change = |change: &DbChange| match change {
+        DbChange::CreateKey(key) => format!("make {key}"),
+        DbChange::DeleteKey(key) => format!("delete {key}"),
+        DbChange::SetValue { key, name, .. } => format!("set {name} in {key}"),
+        DbChange::DeleteValue { key, name } => format!("delete {name} in {key}"),
+    };
+    match update {
+        Update::Database(changes) => some_of(changes.iter().map(change)),
+        Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
+        Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
+        Update::NodeUp { node, .. } => format!("node {} is up", node.0),
+        Update::GroupOwner { node, .. } => format!("a group goes to node {}", node.0),
+    }
+}
+
+fn of_file(message: &FileMessage) -> PacketWords {
+    let outcome = match message {
+        FileMessage::Request { path, operation, .. } => {
+            let does = match operation {
+                QuorumFileOperation::Read => "read",
+                QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) => "write",
+                QuorumFileOperation::Delete | QuorumFileOperation::DeleteTree => "delete",
+            };
+            return PacketWords::new(format!("file {does}"), format!("a request to {does} {path}"));
+        }
+        FileMessage::NotHere { .. } => "it does not hold the disk",
+        FileMessage::Answer { result, .. } => match result {
+            QuorumFileResult::Done => "done",
+            QuorumFileResult::Missing => "there is none",
+            QuorumFileResult::Content(_) => "its content",
+            QuorumFileResult::Full => "the disk is full",
+            QuorumFileResult::Failed => "the disk has failed",
+        },
+    };
+    PacketWords::new("file answer", format!("the answer about a file: {outcome}"))
+}

@@ -1,0 +1,52 @@
+//! Records in the plan what other plugins need to know about a cluster.
+
+use super::ClusterWorld;
+use super::now::{address_of, state_of};
+use super::plan::{ClusterPlan, ClusterPlanExt};
+use crate::{ResourceId, ResourceKind, ResourceState};
+use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlan};
+use winstorm_registry::services::dhcp;
+use winstorm_scenario::{FailoverSet, VirtualServer, VirtualServerState, WorldPlan};
+use winstorm_sim::World;
+
+/// Adds the nodes, network names and WINS server of `cluster`, which is about to be appended to `plan`.
+pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Option<WinsPlan>) {
+    let (mut addresses, mut services) = (Vec::new(), Vec::new());
+    for resource in &cluster.config.resources {
+        match resource.kind {
+            ResourceKind::IpAddress { address, .. } => addresses.push(address),
+            ResourceKind::Dhcp { .. } => services.push(dhcp::SERVICE),
+            _ => {}
+        }
+    }
+    let (name, hosts) = (cluster.name.clone(), cluster.hosts.clone());
+    plan.parts.of_mut().push(FailoverSet { name, hosts, addresses, services });
+
+    let index = plan.clusters().len() as u32;
+    for (name, resource, address) in cluster.network_names() {
+        let id = index << 16 | u32::from(resource.0);
+        plan.parts.of_mut().push(VirtualServer { name, address, id, state_now });
+    }
+
+    if let Some(settings) = wins {
+        let servers = plan.parts.of_mut();
+        cluster.wins = Some(servers.len());
+        servers.push(ClusteredWins {
+            name: cluster.wins_name(),
+            address: cluster.wins_address(),
+            hosts: cluster.hosts.clone(),
+            subnets: cluster.subnets.clone(),
+            settings,
+        });
+    }
+}
+
+/// Returns the state of a Network Name resource. `id` holds the cluster's index above the 16 bits of the
+/// resource ID.
+fn state_now(id: u32, world: &World) -> VirtualServerState {
+    let (site, resource) = (&world.clusters()[(id >> 16) as usize], ResourceId(id as u16));
+    VirtualServerState {
+        is_online: state_of(resource, site, world) == Some(ResourceState::Online),
+        address: address_of(resource, site, world),
+    }
+}

@@ -1,0 +1,339 @@
+//! What the parts of a cluster must be together: quorum, dependencies, owners, paths, services.
+
+use super::Draft;
+use crate::model::explain::{describe_node, in_words};
+use crate::{
+    ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_scenario::Build;
+use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::document::{Item, Span};
+
+/// What decides who is the cluster.
+pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("quorum") else { return };
+    let Some(text) = node.text() else { return };
+    let profile = &draft.plan.config.profile;
+    match text {
+        "local" => {
+            if draft.plan.hosts.len() > 1 {
+                let count = draft.plan.hosts.len();
+                let message = format!("a local quorum is for one node, not for {count}");
+                let mistake = Mistake::new(node.span, message);
+                build.out.add(
+                    mistake
+                        .hint("name a disk")
+                        .note("it serves development on a single node and cannot grow (Q245626)"),
+                );
+            }
+        }
+        "majority-node-set" => {
+            if profile.version < ClusterVersion::W2k3 {
+                let message = format!("{} has no majority node set", in_words(profile));
+                let mistake = Mistake::new(node.span, message).hint("name a disk");
+                build.out.add(mistake.note("it came with Server 2003: profile = \"w2k3\""));
+            }
+            draft.plan.config.quorum = QuorumKind::MajorityNodeSet;
+        }
+        name => {
+            if let Some(resource) = quorum_disk(build, draft, name, node) {
+                draft.plan.config.quorum = QuorumKind::Disk(resource);
+            }
+        }
+    }
+}
+
+fn quorum_disk(
+    build: &mut Build<'_>,
+    draft: &Draft<'_>,
+    name: &str,
+    node: &Item,
+) -> Option<ResourceId> {
+    let config = &draft.plan.config;
+    let disk = draft.disk(name);
+    let found = draft.numbered().find(|(_, r)| {
+        matches!(r.kind, ResourceKind::PhysicalDisk { disk: own, .. } if Some(own) == disk)
+    });
+    let Some((id, resource)) = found else {
+        let known: Vec<&str> = config.disks.iter().map(|d| d.name.as_str()).collect();
+        let other = config.resources.iter().any(|r| r.name == name)
+            || config.networks.iter().any(|n| n.name == name);
+        let message = match other {
+            true => format!("the quorum `{name}` is no disk"),
+            false => format!("no shared disk is called `{name}`"),
+        };
+        let words = known.iter().copied().chain(["local", "majority-node-set"]);
+        let mistake = Mistake::new(node.span, message).suggest(nearest(name, words));
+        let mistake = mistake.note(
+            "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" or \
+             \"majority-node-set\"",
+        );
+        let none = "the cluster has no disk: write disk.quorum = { letter = \"Q\" }";
+        build.out.add(mistake.note(format!("disks: {}", known.join(", "))).if_none(none));
+        return None;
+    };
+    if !resource.depends_on.is_empty() {
+        let span = draft.at(id, "depends_on");
+        let message = format!("the quorum resource `{}` depends on something", resource.name);
+        let mistake = Mistake::new(span, message).hint("remove it");
+        build.out.add(mistake.note("it is the first to go online: error 5069 (Q175664)"));
+    }
+    Some(id)
+}
+
+/// Everything that needs all resources to be known.
+pub(super) fn check_cluster(build: &mut Build<'_>, draft: &Draft<'_>) {
+    check_cycles(build, draft);
+    for (id, _) in draft.numbered() {
+        check_needs(build, draft, id);
+        check_owners(build, draft, id);
+        check_program(build, draft, id);
+    }
+    check_singletons(build, draft);
+    check_groups(build, draft);
+}
+
+/// A cycle of dependencies is named as a path, once.
+fn check_cycles(build: &mut Build<'_>, draft: &Draft<'_>) {
+    let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
+    let mut seen = BTreeSet::new();
+    for (start, own) in draft.numbered() {
+        // Every entry is a resource and those of its dependencies that are still to be followed.
+        let mut way = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
+        while let Some((at, next)) = way.last_mut().map(|(at, rest)| (*at, rest.next())) {
+            let Some(&to) = next else {
+                way.pop();
+                continue;
+            };
+            if seen.insert(to) {
+                way.push((to, of(to).depends_on.iter()));
+            } else if let Some(from) = way.iter().position(|(on, _)| *on == to) {
+                let cycle = way[from..].iter().map(|(on, _)| *on).chain([to]);
+                let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
+                let message = format!("these resources depend on each other: {names}");
+                let hint = "none of them could go online first";
+                build.out.refuse(draft.at(at, "depends_on"), message, hint);
+            }
+        }
+    }
+}
+
+/// What each type must depend on.
+fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let resources = &draft.config().resources;
+    let resource = &resources[usize::from(id.0)];
+    let known = |id: &ResourceId| draft.resources[usize::from(id.0)].known;
+    if !known(&id) || !resource.depends_on.iter().all(known) {
+        return;
+    }
+    let direct: Vec<&ResourceConfig> =
+        resource.depends_on.iter().map(|d| &resources[usize::from(d.0)]).collect();
+    let addresses = |netbios_only: bool| {
+        direct.iter().any(|r| match r.kind {
+            ResourceKind::IpAddress { netbios, .. } => netbios || !netbios_only,
+            _ => false,
+        })
+    };
+    let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
+    let names = names.count();
+    let (name, span) = (&resource.name, draft.at(id, "depends_on"));
+    match &resource.kind {
+        ResourceKind::NetworkName { .. } if !addresses(false) => {
+            let message = format!("the network name `{name}` depends on no IP Address");
+            build.out.refuse(span, message, "add one of its group to `depends_on`");
+        }
+        ResourceKind::NetworkName { .. } if !addresses(true) => {
+            let message = format!("the network name `{name}` has no address that NetBT uses");
+            let mistake = Mistake::new(span, message);
+            build.out.add(
+                mistake
+                    .hint("its IP Address has netbios = false")
+                    .note("such a name goes from node to node and ends offline (Q217057)"),
+            );
+        }
+        ResourceKind::GenericService { use_network_name: true, .. }
+        | ResourceKind::GenericApplication { use_network_name: true, .. }
+            if names != 1 =>
+        {
+            let span = draft.at(id, "use_network_name");
+            let several = format!("{names} network names");
+            let names = if names == 0 { "no network name" } else { &several };
+            let message = format!("`{name}` depends on {names}");
+            let mistake = Mistake::new(span, message);
+            build.out.add(mistake.hint("use_network_name needs exactly one, directly").note(
+                "a name further down the chain gives \"dependency cannot be found\" (Q182193)",
+            ));
+        }
+        ResourceKind::FileShare { .. }
+            if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
+        {
+            let message = format!("the file share `{name}` depends on no network name");
+            build.out.refuse(span, message, "NT 4.0 demands one (Q171791)");
+        }
+        ResourceKind::Wins { .. } => {
+            check_database(build, draft, id, "WINS", [addresses(false), true])
+        }
+        ResourceKind::Dhcp { .. } => {
+            let (address, name) = (draft.plan.address_below(id), draft.plan.name_below(id));
+            check_database(build, draft, id, "DHCP", [address.is_some(), name.is_some()]);
+        }
+        _ => {}
+    }
+}
+
+/// WINS and DHCP keep their databases on a disk of their group and serve at one of its addresses.
+/// `has` says whether they have the address, and the name, that they need.
+fn check_database(
+    build: &mut Build<'_>,
+    draft: &Draft<'_>,
+    id: ResourceId,
+    what: &str,
+    has: [bool; 2],
+) {
+    let (name, letters) = (draft.full_name(id), disk_letters(draft, id));
+    let needed =
+        [("Physical Disk", !letters.is_empty()), ("IP Address", has[0]), ("Network Name", has[1])];
+    for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
+        let message = format!("the {what} resource `{name}` depends on no {kind}");
+        let hint = "add one of its group to `depends_on`";
+        build.out.refuse(draft.at(id, "depends_on"), message, hint);
+    }
+    let table = draft.resources[usize::from(id.0)].table;
+    for key in ["database_path", "backup_path"] {
+        let Some(path) = table.and_then(|table| table.text(key)) else { continue };
+        check_path(build, path, key, &letters, draft.at(id, key));
+    }
+}
+
+fn check_path(build: &mut Build<'_>, path: &str, key: &str, letters: &[char], span: Span) {
+    let lower = path.to_lowercase();
+    let rule = "such a path ends with a backslash and lies on a disk the resource depends on";
+    let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
+    let rooted = path.get(1..3) == Some(":\\") && letter.is_ascii_alphabetic();
+    let (message, hint) = if lower.trim_start_matches('%').starts_with("systemroot") {
+        (format!("`{key}` is on each node's own disk"), "it begins with systemroot".into())
+    } else if !rooted {
+        (format!("`{key}` has no drive letter"), "write F:\\wins\\".into())
+    } else if !path.ends_with('\\') {
+        (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
+    } else if !letters.is_empty() && !letters.contains(&letter) {
+        let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
+        (
+            format!("the resource does not depend on disk {letter}:"),
+            format!("it depends on {known}"),
+        )
+    } else {
+        return;
+    };
+    build.out.add(Mistake::new(span, message).hint(hint).note(rule));
+}
+
+/// Preferred owners, and those of the other resources of the group, must leave a node to run it.
+fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let config = draft.config();
+    let resource = &config.resources[usize::from(id.0)];
+    let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
+    for node in owners(draft, resource).iter() {
+        let there =
+            config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
+        if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
+            let network = &config.networks[usize::from(network.0)].name;
+            let name = describe_node(&build.words(), &draft.plan, node).to_string();
+            let span = draft.at(id, "possible_owners");
+            let message = format!("`{name}` has no adapter on network `{network}`");
+            let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
+            build.out.refuse(span, message, hint);
+        }
+    }
+}
+
+/// A generic service must be a service of every node that can run it.
+fn check_program(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let resource = &draft.config().resources[usize::from(id.0)];
+    let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
+    let host = |node: NodeId| draft.plan.hosts[usize::from(node.0) - 1];
+    let hosts = Vec::from_iter(owners(draft, resource).iter().map(host));
+    build.have_program(&hosts, service, draft.at(id, "service"));
+}
+
+/// Types of which a cluster has one; and a disk is the resource of one group at most.
+fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
+    let mut first = BTreeMap::new();
+    for (id, resource) in draft.numbered() {
+        let (key, what) = match resource.kind {
+            ResourceKind::TimeService => ("type", "Time Service"),
+            ResourceKind::Wins { .. } => ("type", "WINS service"),
+            ResourceKind::Dhcp { .. } => ("type", "DHCP service"),
+            ResourceKind::PhysicalDisk { disk, .. } => {
+                ("disk", &*draft.config().disks[usize::from(disk.0)].name)
+            }
+            _ => continue,
+        };
+        let (span, other) =
+            (draft.at(id, key), *first.entry((key, what)).or_insert(&resource.name));
+        if *other != resource.name && key == "disk" {
+            let message = format!("disk `{what}` is already that of resource `{other}`");
+            build.out.refuse(span, message, "a disk is one resource");
+        } else if *other != resource.name {
+            build.out.refuse(
+                span,
+                format!("a cluster has one {what}, and `{other}` is it"),
+                "error 5017",
+            );
+        }
+    }
+}
+
+/// A group must have a node that can run all of its resources, and prefer only such.
+fn check_groups(build: &mut Build<'_>, draft: &Draft<'_>) {
+    let config = draft.config();
+    for (place, group) in config.groups.iter().enumerate() {
+        let mut can: NodeSet = config.node_ids().collect();
+        for (id, resource) in draft.numbered().filter(|(_, r)| usize::from(r.group.0) == place) {
+            let before = can;
+            can = can.and(owners(draft, resource));
+            if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
+                let span = draft.at(id, "possible_owners");
+                let message = format!("no node can run all of group `{}`", group.name);
+                let mistake = Mistake::new(span, message);
+                build.out.add(
+                    mistake
+                        .hint("the other resources have other possible owners")
+                        .note("a group goes only where all of its resources can (Q224967)"),
+                );
+            }
+        }
+        let out = group.preferred_owners.iter().find(|node| !can.contains(**node));
+        let node = draft.groups[place].table.get("preferred");
+        if let (Some(node), Some(first)) = (node, out)
+            && !can.is_empty()
+        {
+            let name = describe_node(&build.words(), &draft.plan, *first).to_string();
+            let message = format!("`{name}` cannot run group `{}`", group.name);
+            let hint = "it is no possible owner of all its resources: error 5071";
+            build.out.refuse(node.span, message, hint);
+        }
+    }
+}
+
+/// The nodes that can run a resource.
+fn owners(draft: &Draft<'_>, resource: &ResourceConfig) -> NodeSet {
+    match resource.possible_owners.is_empty() {
+        true => draft.config().node_ids().collect(),
+        false => resource.possible_owners.iter().copied().collect(),
+    }
+}
+
+/// The letters of the disks a resource depends on, directly or not.
+fn disk_letters(draft: &Draft<'_>, id: ResourceId) -> Vec<char> {
+    let letter = |id: ResourceId| match draft.plan.kind(id) {
+        ResourceKind::PhysicalDisk { disk, .. } => {
+            Some(draft.plan.config.disks[usize::from(disk.0)].letter)
+        }
+        _ => None,
+    };
+    let mut letters: Vec<char> = draft.plan.below(id).into_iter().filter_map(letter).collect();
+    letters.sort_unstable();
+    letters
+}

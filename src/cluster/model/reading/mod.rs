@@ -1,0 +1,394 @@
+//! Clusters: from what a person writes to what the nodes are started with.
+//!
+//! In this order: the version, the nodes, networks and disks, then the names of all groups and resources,
+//! then each resource, then what they must be together. What a version never supported is refused here with
+//! the reason that it had.
+
+mod checks;
+mod groups;
+mod profile;
+pub mod refs;
+pub(super) mod resources;
+pub mod servers;
+
+use super::CLUSTER_KEY;
+use super::explain::in_words;
+use super::plan::{ClusterPlan, SharedDiskPlan};
+use super::publish::publish;
+use crate::model::grammar::SWITCHES;
+use crate::model::plan::ClusterPlanExt;
+use crate::{
+    ClusterConfig, ClusterProfile, DiskConfig, DiskId, GroupId, NetworkConfig, NetworkId,
+    NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, StartSwitches,
+};
+use checks::{check_cluster, read_quorum};
+use groups::cluster_groups;
+use profile::cluster_profile;
+use resources::cluster_resources;
+use winstorm_base::SimDuration;
+use winstorm_netbios::wins::model::plan::WinsPlan;
+use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
+use winstorm_scenario::language::DISK_PARAMETERS;
+use winstorm_scenario::{Build, DurationRange, HostRef, in_capitals, values};
+use winstorm_sim::disk::DiskParams;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// From a node's boot to the start of its cluster service, unless the file says otherwise.
+const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
+/// Signatures made for disks that have none: this one and those after it.
+const FIRST_SIGNATURE: u32 = 0x5743_0001;
+/// The key and the name of the group that every cluster has.
+const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
+
+/// A cluster that is being read.
+struct Draft<'a> {
+    /// The default settings of the WINS resource, if the cluster has one.
+    wins: Option<WinsPlan>,
+    table: &'a Table,
+    span: Span,
+    plan: ClusterPlan,
+    groups: Vec<DraftGroup<'a>>,
+    resources: Vec<DraftResource<'a>>,
+}
+
+/// A group: its key in the file, and its table there.
+struct DraftGroup<'a> {
+    key: String,
+    table: &'a Table,
+}
+
+/// A resource: its key in the file, and its table there; none for one that setup makes.
+struct DraftResource<'a> {
+    key: String,
+    group: GroupId,
+    span: Span,
+    table: Option<&'a Table>,
+    /// Whether what it is and what it depends on could be read: otherwise the mistake has been reported, and
+    /// nothing more is asked of it.
+    known: bool,
+}
+
+pub(super) fn read_clusters(build: &mut Build<'_>) {
+    for entry in build.named("cluster") {
+        let Some(table) = entry.node.table() else { continue };
+        let mut draft = read_draft(build, entry, table);
+        read_nodes(build, &mut draft);
+        cluster_profile(build, &mut draft);
+        node_count(build, &draft);
+        read_networks(build, &mut draft);
+        shared_disks(build, &mut draft);
+        cluster_groups(build, &mut draft);
+        cluster_resources(build, &mut draft);
+        read_quorum(build, &mut draft);
+        check_cluster(build, &draft);
+        draft.plan.switches = start_switches(build, &draft.plan, table);
+        publish(&mut build.plan, &mut draft.plan, draft.wins);
+        mark_nodes(build, &draft.plan);
+        build.plan.parts.of_mut().push(draft.plan);
+    }
+    for (host, table) in build.first_hosts() {
+        let group = build.plan.hosts[host.index()].group;
+        for program in &mut build.plan.groups[group.index()].programs {
+            // What it writes goes through the cluster's own registry, where changes reach every node.
+            if table.inner("service").inner(&program.name).is_on("cluster_aware") {
+                program.hive = Some(CLUSTER_KEY);
+            }
+        }
+    }
+}
+
+/// What it means for a host to be a node. NetBT is not bound where an adapter only joins it to the other
+/// nodes, as Microsoft advises: clients could not reach such an address (Q193890, Q258750).
+fn mark_nodes(build: &mut Build<'_>, cluster: &ClusterPlan) {
+    for host in &cluster.hosts {
+        let own = &mut build.plan.hosts[host.index()];
+        own.needs_registry = true;
+        own.has_server |= cluster.wins.is_some();
+        for (subnet, network) in cluster.subnets.iter().zip(&cluster.config.networks) {
+            let there = own.interfaces.iter_mut().filter(|adapter| adapter.subnet == *subnet);
+            there.for_each(|adapter| adapter.bound = network.role != NetworkRole::Internal);
+        }
+    }
+}
+
+/// Keeps the addresses of clusters from hosts that are content with any.
+pub(super) fn reserve_virtual_addresses(build: &mut Build<'_>) {
+    for entry in build.named("cluster") {
+        let Some(table) = entry.node.table() else { continue };
+        for table in resource_tables(table).chain([table]) {
+            build.reserved.extend(table.parse("address", values::address));
+        }
+    }
+}
+
+fn read_draft<'a>(build: &mut Build<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
+    let computer = in_capitals(table.text("computer").unwrap_or(&entry.key));
+    let span = table.span_or("computer", entry.key_span);
+    if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
+        build.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
+    } else if let Some(host) = build.hosts_by_computer.get(&computer) {
+        let host = build.plan.hosts[host.index()].name.clone();
+        let message = format!("network name {computer} is already that of host `{host}`");
+        build.out.refuse(span, message, "set `computer` to another");
+    }
+    let config = ClusterConfig {
+        name: computer,
+        profile: ClusterProfile::nt40(6),
+        nodes: Vec::new(),
+        networks: Vec::new(),
+        disks: Vec::new(),
+        quorum: QuorumKind::Local,
+        groups: Vec::new(),
+        resources: Vec::new(),
+    };
+    let plan = ClusterPlan {
+        name: entry.key.clone(),
+        config,
+        hosts: Vec::new(),
+        subnets: Vec::new(),
+        disks: Vec::new(),
+        starts_after: table.parse("starts_after", values::range).unwrap_or(STARTS_AFTER),
+        switches: StartSwitches::default(),
+        wins: None,
+        wins_at_nodes: Vec::new(),
+        changed: Vec::new(),
+    };
+    let span = entry.key_span;
+    Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new() }
+}
+
+/// The hosts that are the nodes, in the order of the file.
+fn read_nodes(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("nodes") else { return };
+    for item in node.items() {
+        let Some(text) = item.text() else { continue };
+        for host in build.select(text, item.span).unwrap_or_default() {
+            let name = build.plan.hosts[host.index()].name.clone();
+            let other = build.plan.cluster_of(host);
+            if let Some(other) = other {
+                let message = format!("host `{name}` is a node of cluster `{}`", other.name);
+                build.out.refuse(item.span, message, "a host is in one cluster");
+            } else if draft.plan.hosts.contains(&host) {
+                build.mistake(item.span, format!("node `{name}` is listed twice"));
+            } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
+                draft.plan.hosts.push(host);
+                let name = build.plan.hosts[host.index()].computer.clone();
+                draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
+            } else {
+                let message = format!("a cluster has {} nodes at most", NodeId::MAX.0);
+                build.mistake(node.span, message);
+                return;
+            }
+        }
+    }
+    if node.items().is_empty() {
+        build.mistake(node.span, "a cluster needs a node");
+    }
+}
+
+/// As many nodes as the version supports, unless the scenario is a study of more.
+fn node_count(build: &mut Build<'_>, draft: &Draft<'_>) {
+    let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
+    let Some(node) = draft.table.get("nodes") else { return };
+    if count > most && !draft.table.is_on("study") {
+        let version = in_words(&draft.plan.config.profile);
+        let message = format!("{count} nodes are more than {version} supports");
+        let mistake = Mistake::new(node.span, message).hint(format!("{most} at most"));
+        build.out.add(mistake.note("for a study of larger clusters, add study = true"));
+    }
+}
+
+/// Networks are subnets; a node has an address where it has an adapter.
+fn read_networks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+    let Some(node) = draft.table.get("networks") else { return };
+    let Some(table) = node.table() else { return };
+    for entry in &table.entries {
+        let Some(subnet) = build.subnet(&text_node(&entry.key, entry.key_span)) else {
+            continue;
+        };
+        let role = table.value(&entry.key).unwrap_or(NetworkRole::All);
+        let network = NetworkConfig { name: entry.key.clone(), role };
+        draft.plan.config.networks.push(network);
+        draft.plan.subnets.push(subnet);
+        for (node, host) in draft.plan.config.nodes.iter_mut().zip(&draft.plan.hosts) {
+            node.addresses.push(build.plan.hosts[host.index()].address_on(subnet));
+        }
+    }
+    check_networks(build, draft, node);
+}
+
+/// Every two nodes must hear each other on some network, or no second node ever joins (event 1079).
+fn check_networks(build: &mut Build<'_>, draft: &Draft<'_>, node: &Item) {
+    let config = &draft.plan.config;
+    if draft.plan.hosts.len() < 2 {
+        return;
+    }
+    let internal: Vec<NetworkId> = config.internal_networks().collect();
+    if internal.is_empty() && !config.networks.is_empty() {
+        let mistake = Mistake::new(node.span, "no network carries traffic between nodes");
+        let mistake = mistake.hint("make one \"internal\" or \"all\"");
+        build.out.add(mistake.based_on(Basis::Around));
+        return;
+    }
+    let hosts = Vec::from_iter(draft.plan.hosts.iter().map(|h| &build.plan.hosts[h.index()]));
+    let subnets = || internal.iter().map(|network| draft.plan.subnets[usize::from(network.0)]);
+    for (place, own) in hosts.iter().enumerate() {
+        let both_on = |other: usize, on| own.address_on(on).and(hosts[other].address_on(on));
+        let is_apart = |&at: &usize| at != place && subnets().all(|on| both_on(at, on).is_none());
+        if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
+            let (a, b) = (&own.name, &hosts[other].name);
+            let message = format!("no network between nodes joins `{a}` and `{b}` (event 1079)");
+            let mistake = Mistake::new(node.span, message).based_on(Basis::Around);
+            build.out.add(mistake.note("give a host a second adapter with `also_on`"));
+        }
+    }
+}
+
+fn shared_disks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+    let Some(table) = draft.table.get("disk").and_then(Item::table) else { return };
+    for (place, entry) in table.entries.iter().enumerate() {
+        let Some(disk) = entry.node.table() else { continue };
+        let letter = read_letter(build, draft, disk, &entry.key);
+        let signature = read_signature(build, draft, disk, place);
+        let name = entry.key.clone();
+        draft.plan.config.disks.push(DiskConfig { name, signature, letter });
+        let platter = DISK_PARAMETERS.read(Some(disk), DiskParams::default());
+        draft.plan.disks.push(SharedDiskPlan {
+            platter,
+            chkdsk: disk.parse("chkdsk", values::duration),
+            dirty: disk.is_on("dirty"),
+        });
+    }
+}
+
+/// A drive letter that no other disk and no node's own disk has.
+fn read_letter(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
+    let Some(node) = disk.get("letter") else { return '?' };
+    let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
+    let mut letters = text.chars();
+    let letter = match (letters.next(), letters.next()) {
+        (Some(c), None) if c.is_ascii_alphabetic() => c.to_ascii_uppercase(),
+        _ => {
+            if !text.is_empty() {
+                let message = format!("`{text}` is no drive letter");
+                build.out.refuse(node.span, message, "write one letter, D to Z");
+            }
+            return '?';
+        }
+    };
+    let other = draft.plan.config.disks.iter().find(|d| d.letter == letter);
+    if letter < 'D' {
+        let message = format!("letter {letter} is each node's own");
+        build.out.refuse(node.span, message, "shared disks have D to Z");
+    } else if let Some(other) = other {
+        let message = format!("disk `{name}` has the letter of disk `{}`", other.name);
+        build.out.refuse(node.span, message, "choose another");
+    }
+    letter
+}
+
+fn read_signature(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, place: usize) -> u32 {
+    let Some(node) = disk.get("signature") else { return FIRST_SIGNATURE + place as u32 };
+    let Some(signature) = signature_in(build, node) else { return 0 };
+    if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
+        let message = format!("disk `{}` has this signature already", other.name);
+        let mistake = Mistake::new(node.span, message);
+        build.out.add(mistake.note("disks are known by their signatures alone (Q243195)"));
+    }
+    signature
+}
+
+/// The signature of a disk.
+pub fn signature_in(build: &mut Build<'_>, node: &Item) -> Option<u32> {
+    let text = node.text()?;
+    let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
+    if !digits {
+        let hint = "write eight hexadecimal digits: \"1A2B3C4D\"";
+        build.out.refuse(node.span, format!("`{text}` is no signature"), hint);
+    }
+    u32::from_str_radix(text, 16).ok().filter(|_| digits)
+}
+
+/// What a table says that the service is started with.
+pub fn start_switches(
+    build: &mut Build<'_>,
+    cluster: &ClusterPlan,
+    table: &Table,
+) -> StartSwitches {
+    let forced = table.get("force_quorum");
+    let force_quorum = forced.map(|node| node_list(build, cluster, node).into_iter().collect());
+    if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet) {
+        let hint = "a disk quorum has fixquorum (KB 258078)";
+        build.out.refuse(node.span, "only a majority node set is forced", hint);
+    }
+    let given = |word| table.items("switches").iter().any(|n| n.text() == Some(word));
+    let [fix_quorum, no_quorum_logging, reset_quorum_log] = SWITCHES.map(given);
+    StartSwitches { fix_quorum, no_quorum_logging, reset_quorum_log, force_quorum, account: 0 }
+}
+
+/// The nodes of a cluster that a value names, in the order they are written in.
+fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
+    let mut found = Vec::new();
+    for item in node.items() {
+        let Some(text) = item.text() else { continue };
+        for host in build.select(text, item.span).unwrap_or_default() {
+            match node_of(build, cluster, host, item.span) {
+                Some(id) if found.contains(&id) => {
+                    let name = build.plan.hosts[host.index()].name.clone();
+                    build.mistake(item.span, format!("node `{name}` is listed twice"));
+                }
+                Some(id) => found.push(id),
+                None => {}
+            }
+        }
+    }
+    found
+}
+
+/// The number of a host in a cluster; a host that is no node of it is a mistake.
+pub fn node_of(
+    build: &mut Build<'_>,
+    cluster: &ClusterPlan,
+    host: HostRef,
+    span: Span,
+) -> Option<NodeId> {
+    let place = cluster.hosts.iter().position(|&h| h == host);
+    if place.is_none() {
+        let name = |h: &HostRef| build.plan.hosts[h.index()].name.as_str();
+        let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
+        let message = format!("host `{}` is no node of cluster `{}`", name(&host), cluster.name);
+        let mistake = Mistake::new(span, message);
+        let mistake = mistake.note(format!("nodes: {}", nodes.join(", ")));
+        build.out.add(mistake.based_on(Basis::Around));
+    }
+    place.map(|place| NodeId(place as u8 + 1))
+}
+
+impl Draft<'_> {
+    fn config(&self) -> &ClusterConfig {
+        &self.plan.config
+    }
+
+    fn disk(&self, name: &str) -> Option<DiskId> {
+        let place = self.config().disks.iter().position(|d| d.name == name);
+        place.map(|place| DiskId(place as u16))
+    }
+
+    /// All resources, with their numbers.
+    fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
+        (0..).map(ResourceId).zip(&self.config().resources)
+    }
+
+    /// Where a key of a resource stands, or the resource if it is not there.
+    fn at(&self, id: ResourceId, key: &str) -> Span {
+        let own = &self.resources[usize::from(id.0)];
+        own.table.map_or(own.span, |table| table.span_or(key, own.span))
+    }
+}
+
+/// The tables of all resources in that of a cluster.
+fn resource_tables(cluster: &Table) -> impl Iterator<Item = &Table> {
+    let groups = cluster.inner("group").entries.iter().filter_map(|group| group.node.table());
+    groups.flat_map(|group| &group.inner("resource").entries).filter_map(|own| own.node.table())
+}

@@ -1,0 +1,235 @@
+//! What texts refer to in clusters: groups, resources, disks, nodes, and whoever owns something.
+//!
+//! A name that only one cluster, or one group, has stands alone; otherwise its cluster or group comes in
+//! front: `files/disk`, `mars/files/disk`.
+
+use super::CLUSTER_GROUP;
+use crate::model::explain::{describe_group, describe_quorum_of};
+use crate::model::now::{is_owned, owner_now};
+use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::model::reading::node_of;
+use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use std::sync::Arc;
+use winstorm_scenario::diagnose::{Basis, Mistake, listed, nearest};
+use winstorm_scenario::document::{Item, Span, text_node};
+use winstorm_scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
+
+/// Names listed in a message; of more, only as many as these are shown.
+const LISTED: usize = 24;
+
+/// Things with the names by which a text may call them.
+type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
+
+/// Something and its cluster; `None` after a mistake.
+type InCluster<T> = Option<(ClusterRef, T)>;
+
+/// The cluster a value names; `true`, or nothing, stands for the only one.
+pub fn cluster_named(build: &mut Build<'_>, node: Option<&Item>, span: Span) -> Option<ClusterRef> {
+    let names = Vec::from_iter(build.plan.clusters().iter().map(|own| own.name.clone()));
+    if let Some(node) = node.filter(|node| node.text().is_some()) {
+        let none = "the scenario has none: write [cluster.NAME]";
+        return build.one_of(node, "cluster", &names, none).map(ClusterRef);
+    }
+    let mistake = match names.len() {
+        0 => Mistake::new(span, "the scenario has no cluster"),
+        1 => return Some(ClusterRef(0)),
+        _ => Mistake::new(span, "which cluster is meant?").hint("name it"),
+    };
+    let mistake = mistake.note(format!("clusters: {}", names.join(", ")));
+    build.out.add(mistake.based_on(Basis::Scenario));
+    None
+}
+
+/// The one thing of a sort that a text names, in any cluster.
+fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T>) -> InCluster<T> {
+    let (text, span) = (node.text()?.trim(), node.span);
+    let mut found = Vec::new();
+    let mut known = Vec::new();
+    for (place, cluster) in build.plan.clusters().iter().enumerate() {
+        let inside = text.strip_prefix(cluster.name.as_str());
+        let inside = inside.and_then(|rest| rest.strip_prefix('/'));
+        for (id, names) in list(cluster) {
+            if names.iter().any(|n| n == text || Some(n.as_str()) == inside) {
+                found.push((ClusterRef(place as u32), id));
+            }
+            known.extend(names.into_iter().next());
+        }
+    }
+    if found.len() == 1 {
+        return found.pop();
+    }
+    let near = nearest(text, known.iter().map(String::as_str));
+    let mistake = match found.is_empty() {
+        true => Mistake::new(span, format!("unknown {what} `{text}`")).suggest(near),
+        false => Mistake::new(span, format!("`{text}` is a {what} of {} places", found.len()))
+            .hint("write what it belongs to in front: NAME/NAME"),
+    };
+    // A subnet that is none of the cluster's networks: the cluster lacks it.
+    let mistake = match what == "network" && build.subnet_named(text).is_some() {
+        true => mistake.based_on(Basis::Scenario),
+        false => mistake,
+    };
+    let shown = listed(near, known.iter().map(String::as_str), LISTED);
+    let none = format!("no cluster of the scenario has a {what}");
+    build.out.add(mistake.note(format!("{what}s: {shown}")).if_none(&none));
+    None
+}
+
+pub fn group_named(build: &mut Build<'_>, node: &Item) -> InCluster<GroupId> {
+    read_thing(build, "group", node, |cluster| {
+        let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
+        groups.map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()])).collect()
+    })
+}
+
+pub fn resource_named(build: &mut Build<'_>, node: &Item) -> InCluster<ResourceId> {
+    read_thing(build, "resource", node, |cluster| {
+        let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
+        let names = resources.map(|(id, r)| {
+            let group = &cluster.config.groups[usize::from(r.group.0)].name;
+            let key = r.name.rsplit('/').next().unwrap_or_default();
+            (id, vec![r.name.clone(), format!("{}/{key}", group_key(group))])
+        });
+        names.collect()
+    })
+}
+
+pub fn disk_named(build: &mut Build<'_>, node: &Item) -> InCluster<DiskId> {
+    read_thing(build, "disk", node, |cluster| {
+        let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
+        disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
+    })
+}
+
+pub fn network_named(build: &mut Build<'_>, node: &Item) -> InCluster<NetworkId> {
+    read_thing(build, "network", node, |cluster| {
+        let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
+        networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
+    })
+}
+
+/// Things of a sort that a value names, each found by `one`, all of one cluster.
+pub fn all_named<T>(
+    build: &mut Build<'_>,
+    what: &str,
+    list: &Item,
+    one: fn(&mut Build<'_>, &Item) -> InCluster<T>,
+) -> InCluster<Vec<T>> {
+    let mut found = None;
+    for item in list.items() {
+        let (cluster, thing) = one(build, item)?;
+        let (first, all) = found.get_or_insert((cluster, Vec::new()));
+        if *first != cluster {
+            build.mistake(item.span, format!("these are {what}s of more than one cluster"));
+            return None;
+        }
+        all.push(thing);
+    }
+    if found.is_none() {
+        build.mistake(list.span, format!("this names no {what}"));
+    }
+    found
+}
+
+/// A host that is a node of some cluster.
+pub fn node_named(build: &mut Build<'_>, node: &Item) -> InCluster<NodeId> {
+    let host = build.host(node)?;
+    node_anywhere(build, host, node.span)
+}
+
+pub fn node_anywhere(build: &mut Build<'_>, host: HostRef, span: Span) -> InCluster<NodeId> {
+    for (place, cluster) in build.plan.clusters().iter().enumerate() {
+        if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
+            return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
+        }
+    }
+    let name = build.plan.hosts[host.index()].name.clone();
+    let mistake = Mistake::new(span, format!("host `{name}` is a node of no cluster"));
+    build.out.add(mistake.based_on(Basis::Scenario));
+    None
+}
+
+/// Nodes of one cluster, by names or in words.
+pub fn node_target(build: &mut Build<'_>, node: &Item) -> InCluster<HostTarget> {
+    let target = build.target(node)?;
+    let cluster = one_cluster(build, &target, node.span)?;
+    Some((cluster, target))
+}
+
+/// The cluster all of these hosts are nodes of.
+pub fn one_cluster(build: &mut Build<'_>, target: &HostTarget, span: Span) -> Option<ClusterRef> {
+    let mut cluster = None;
+    for &host in &target.hosts {
+        let (own, _) = node_anywhere(build, host, span)?;
+        if cluster.is_some_and(|other| other != own) {
+            build.mistake(span, "these are nodes of more than one cluster");
+            return None;
+        }
+        cluster = Some(own);
+    }
+    cluster
+}
+
+/// A node of this cluster.
+pub fn read_member(build: &mut Build<'_>, cluster: ClusterRef, node: &Item) -> Option<NodeId> {
+    let host = build.host(node)?;
+    let plan = build.plan.cluster(cluster).clone();
+    node_of(build, &plan, host, node.span)
+}
+
+/// Whoever owns something at that moment: `quorum-owner`, `owner-of files`, `both-nodes`, and with
+/// `all but` in front, the others. `None` if the text is not one of these words.
+pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+    let text = text.trim();
+    let word = text.strip_prefix("all but ").map_or(text, str::trim);
+    let others = word != text;
+    if let Some(rest) = word.strip_prefix("owner-of ").or(word.strip_prefix("owner of ")) {
+        let group = group_named(build, &text_node(rest, span));
+        return Some(
+            group.and_then(|(cluster, group)| read_owner(build, cluster, Some(group), others)),
+        );
+    }
+    let all = ["both-nodes", "all-nodes"].iter().find_map(|word| text.strip_prefix(word));
+    let named = match all.or(word.strip_prefix("quorum-owner"))? {
+        "" => None,
+        rest => Some(text_node(rest.trim().strip_prefix("of ")?.trim(), span)),
+    };
+    let cluster = cluster_named(build, named.as_ref(), span);
+    Some(cluster.and_then(|cluster| match all {
+        Some(_) => read_among(build, cluster, Choose::All),
+        None => read_owner(build, cluster, None, others),
+    }))
+}
+
+/// The owner of a group, or without one that of the quorum; or all `others`.
+fn read_owner(
+    build: &Build<'_>,
+    cluster: ClusterRef,
+    group: Option<GroupId>,
+    others: bool,
+) -> Option<HostTarget> {
+    let (words, site) = (build.words(), cluster.index());
+    let owned = group.map_or_else(
+        || describe_quorum_of(&words, cluster),
+        |id| describe_group(&words, cluster, id),
+    );
+    let but = format!("all of {} but ", words.hosts(&build.plan.cluster(cluster).hosts));
+    let who = Whoever {
+        says: format!("{}the owner of {owned}", if others { &but } else { "" }),
+        is_meant: Box::new(move |host, world| {
+            (owner_now(site, group, world) == Some(host.id())) != others
+        }),
+        is_settled: Box::new(move |world| is_owned(site, group, world)),
+    };
+    read_among(build, cluster, Choose::Whoever(Arc::new(who)))
+}
+
+fn read_among(build: &Build<'_>, cluster: ClusterRef, choose: Choose) -> Option<HostTarget> {
+    let hosts = build.plan.cluster(cluster).hosts.clone();
+    (!hosts.is_empty()).then_some(HostTarget { hosts, choose })
+}
+
+/// What a file calls a group.
+pub fn group_key(name: &str) -> &str {
+    if name == CLUSTER_GROUP.1 { CLUSTER_GROUP.0 } else { name }
+}

@@ -1,0 +1,102 @@
+//! The WINS servers of clusters: how they are set up, and how a file names them.
+
+use super::refs::group_key;
+use crate::ResourceKind;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt};
+use std::net::Ipv4Addr;
+use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlanExt};
+use winstorm_netbios::wins::model::reading::read_server;
+use winstorm_netbios::wins::model::remarks::idle_at_server;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::{Build, HostRef, WorldPlan};
+
+/// Partners, parameters and mappings of each cluster's WINS server.
+pub fn clustered_servers(build: &mut Build<'_>) {
+    for (place, table) in wins_tables(build) {
+        let cluster = &build.plan.clusters()[place];
+        let nodes = cluster.hosts.clone();
+        let own = nodes.iter().find(|h| build.plan.own_wins(**h).is_some());
+        if let Some((host, node)) = own.copied().zip(table.get("type")) {
+            let name = build.plan.name_of(host);
+            let message = format!("node `{name}` runs a WINS server of its own");
+            let hint = "a machine runs one: that of the cluster, or its own";
+            build.out.refuse(node.span, message, hint);
+            continue;
+        }
+        let (Some(index), Some(&first)) = (cluster.wins, nodes.first()) else {
+            continue;
+        };
+        // Without a table the registries may say something all the same.
+        let fresh = build.plan.parts.of::<ClusteredWins>()[index].settings.clone();
+        let mut at_nodes = Vec::new();
+        for node in nodes {
+            let mut wins = fresh.clone();
+            read_server(build, [first, node], &mut wins, table.inner("server"));
+            at_nodes.push(wins);
+        }
+        let cluster = &mut build.plan.parts.of_mut::<ClusterPlan>()[place];
+        // Who set the server up did it where its group is to be.
+        let group =
+            cluster.wins_resource().map(|id| cluster.config.resources[usize::from(id.0)].group);
+        let group = group.map(|group| &cluster.config.groups[usize::from(group.0)]);
+        let node = group.and_then(|group| group.preferred_owners.first());
+        let settings = at_nodes.get(node.map_or(0, |node| usize::from(node.0) - 1)).cloned();
+        cluster.wins_at_nodes = at_nodes;
+        if let Some(settings) = settings {
+            build.plan.parts.of_mut::<ClusteredWins>()[index].settings = settings;
+        }
+    }
+}
+
+/// What these servers are told without effect.
+pub fn idle_at_clusters(build: &mut Build<'_>) {
+    for (place, table) in wins_tables(build) {
+        let cluster = &build.plan.clusters()[place];
+        let stays = !build.changes(&format!("cluster.{}", cluster.name));
+        if let Some(&host) = cluster.hosts.first().filter(|_| stays) {
+            idle_at_server(build, host, table.inner("server"));
+        }
+    }
+}
+
+/// The tables of WINS resources, each with the place of its cluster.
+pub fn wins_tables<'a>(build: &Build<'a>) -> Vec<(usize, &'a Table)> {
+    let clusters = build.named("cluster").iter().filter_map(|entry| entry.node.table());
+    let mut found = Vec::new();
+    for (place, cluster) in clusters.enumerate() {
+        let wins =
+            super::resource_tables(cluster).filter(|table| table.text("type") == Some("wins"));
+        found.extend(wins.map(|table| (place, table)));
+    }
+    // A second one in a cluster has been reported, and a refused one is no server.
+    found.dedup_by_key(|(place, _)| *place);
+    found.retain(|(place, _)| build.plan.clusters().get(*place).is_some_and(|c| c.wins.is_some()));
+    found
+}
+
+/// The clustered WINS server that a text names: by its address, a network name of its group, its group
+/// or its resource, the latter two with the cluster in front if need be.
+pub fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
+    let text = text.trim();
+    let address = text.parse::<Ipv4Addr>().ok();
+    let all = plan.clusters().iter().filter(|cluster| cluster.wins.is_some());
+    let mut fitting = all.filter(|cluster| {
+        let Some(id) = cluster.wins_resource() else { return false };
+        let resources = &cluster.config.resources;
+        let own = &resources[usize::from(id.0)];
+        if address.is_some() {
+            return address == cluster.wins_address();
+        }
+        let is_name = resources.iter().filter(|r| r.group == own.group).any(|r| {
+            matches!(&r.kind, ResourceKind::NetworkName { name } if name.eq_ignore_ascii_case(text))
+        });
+        let group = group_key(&cluster.config.groups[usize::from(own.group.0)].name);
+        let key = own.name.rsplit('/').next().unwrap_or_default();
+        let rest = text.strip_prefix(&cluster.name).and_then(|rest| rest.strip_prefix('/'));
+        let rest = rest.unwrap_or(text);
+        is_name || rest == group || rest == key || rest == format!("{group}/{key}")
+    });
+    let found = fitting.next()?.hosts.first().copied();
+    // A word that two clusters use names neither: it needs the cluster in front.
+    fitting.next().is_none().then_some(found).flatten()
+}

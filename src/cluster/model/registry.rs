@@ -1,0 +1,119 @@
+//! What the cluster service does with its node's registry: save, restore, watch, and the cluster hive for
+//! those who look at it there.
+
+use super::service::{CLUSTER_KEY, ClusterHost};
+use crate::database::change_hive;
+use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
+use winstorm_registry::{Caller, Checks, KeyPath, Restore, WatchFilter};
+use winstorm_sim::Desk;
+
+/// The cluster service, as it opens keys and as it is granted rights.
+pub(super) const CALLER: Caller<'static> =
+    Caller { process: "clussvc.exe", account: "Cluster Service" };
+
+impl ClusterHost {
+    pub(super) fn registry(&mut self, ticket: Ticket, action: RegistryAction, desk: &mut Desk<'_>) {
+        let Some(registry) = desk.registry_mut() else { return };
+        match action {
+            RegistryAction::Save(key) => {
+                let saved = registry.save(&key, CALLER);
+                let digest = registry.digest(&key);
+                let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
+                self.answers.push_back(answer(ticket, RegistryReply::Saved(saved)));
+                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+            }
+            RegistryAction::Restore { key, bytes, checked } => {
+                let how = Restore {
+                    caller: CALLER,
+                    checks: if checked { Checks::All } else { Checks::None },
+                    storage_lost_max: self.spec.config.profile.storage_lost_max(),
+                };
+                let before = registry.digest(&key);
+                let restored = registry.restore(&key, &bytes, &how).map(|_| ());
+                let digest = registry.digest(&key);
+                let event = match restored {
+                    Ok(()) => KeyEvent::Restored,
+                    Err(_) if digest == before => KeyEvent::NotRestored,
+                    Err(_) => KeyEvent::Spoilt,
+                };
+                self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
+                desk.registry_changed();
+                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+            }
+            RegistryAction::Watch(key) => {
+                if let Some((old, _)) = self.watches.remove(&ticket) {
+                    let _ = registry.unwatch(old);
+                }
+                // A key that is not there yet is watched from above: its birth is a change too.
+                let mut there = key.clone();
+                while !registry.exists(&there)
+                    && let Some(above) = there.parent()
+                {
+                    there = above;
+                }
+                let digest = registry.digest(&key);
+                if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
+                    let event = KeyEvent::Watched;
+                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                    self.watches.insert(ticket, (watch, key));
+                }
+            }
+            RegistryAction::Unwatch => {
+                if let Some((old, key)) = self.watches.remove(&ticket) {
+                    let _ = registry.unwatch(old);
+                    let (digest, event) = (registry.digest(&key), KeyEvent::Unwatched);
+                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                }
+            }
+            RegistryAction::ClusterHive(changes) => {
+                for change in changes {
+                    // A change the database took cannot be refused here; if it is, the view lags behind.
+                    let _ = change_hive(registry, &change);
+                }
+                desk.registry_changed();
+                self.take_signals(desk);
+            }
+            RegistryAction::LoadClusterHive(bytes) => {
+                let id = registry.hive(CLUSTER_KEY);
+                if let Some(id) = id.or_else(|| registry.mount(CLUSTER_KEY).ok()) {
+                    let _ = registry.load(id, &bytes, Checks::None);
+                }
+                registry.take_dirtied();
+                desk.registry_changed();
+            }
+        }
+    }
+
+    /// Passes signals of watches on to the service.
+    pub(super) fn take_signals(&mut self, desk: &mut Desk<'_>) {
+        let Some(registry) = desk.registry_mut().filter(|registry| registry.has_signals()) else {
+            return;
+        };
+        for signal in registry.take_signals() {
+            let ticket = self.watches.iter().find(|(_, (watch, _))| *watch == signal);
+            self.answers.extend(ticket.map(|(&ticket, _)| answer(ticket, RegistryReply::Changed)));
+        }
+    }
+
+    /// Tells those who watch of changed keys that the service watches: of those that hold `key`, or of all.
+    pub(super) fn tell_watched_keys(&self, key: Option<&KeyPath>, desk: &mut Desk<'_>) {
+        let concerned = self.watches.values().map(|(_, watched)| watched);
+        let mut keys: Vec<&KeyPath> =
+            concerned.filter(|watched| key.is_none_or(|key| key.is_within(watched))).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        for key in keys {
+            let digest = desk.registry().map_or(0, |registry| registry.digest(key));
+            desk.tell_news(ClusterNews::Key {
+                key: key_number(key),
+                event: KeyEvent::Changed,
+                digest,
+            });
+        }
+    }
+}
+
+fn answer(ticket: Ticket, reply: RegistryReply) -> ClusterInput<'static> {
+    ClusterInput::Registry { ticket, reply }
+}

@@ -1,0 +1,368 @@
+//! What is done to the services, files and disks of a cluster, past the cluster itself.
+
+use super::explain::{describe_disks, describe_resource};
+use super::grammar::{SWITCHES, WHICH};
+use super::now::service;
+use super::plan::{ClusterPlanExt, ClusterRef};
+use super::steps::checkpointed_key;
+use super::{ANY_CLUSTER, ClusterSite, ClusterWorld};
+use crate::model::reading::refs::{cluster_named, disk_named, one_cluster, resource_named};
+use crate::model::reading::{signature_in, start_switches};
+use crate::{ClusterNode, DiskId, ResourceId, quorum};
+use winstorm_registry::KeyPath;
+use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::document::{Entry, Item};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::{
+    Build, Choose, DurationRange, HostRef, HostTarget, NODES, Stage, Step, Word, amounts, away,
+    table_word, values, word,
+};
+use winstorm_sim::World;
+use winstorm_sim::shared::{SharedBus, SharedDiskSpec, Signature};
+
+/// Those most used come first.
+pub static STEPS: &[Word<Step>] = &[
+    word(
+        key("stop_cluster_service", Hosts, "Stops the cluster service."),
+        "Somebody types `net stop clussvc`: the node hands over what it owns, and leaves.",
+        |build, entry| {
+            let (_, nodes) = nodes_of(build, &entry.node)?;
+            let all = (nodes.choose == Choose::All).then(|| nodes.hosts.clone());
+            let step = at_services(build, nodes, "is stopped", runs_not, |host, stage| {
+                stage.world.stop_cluster_service(host.id(), stage.sched);
+            });
+            Some(match all {
+                Some(hosts) => step.takes_away(move |world| !hosts.iter().any(|h| runs(*h, world))),
+                None => step,
+            })
+        },
+    ),
+    word(
+        key("start_cluster_service", Either(START_KINDS), "Starts the cluster service."),
+        "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB 258078).",
+        |build, entry| start_service(build, &entry.node),
+    ),
+    word(
+        key("kill_cluster_service", Hosts, "Ends the process of the cluster service."),
+        "The cluster service crashes, or somebody ends it in Task Manager: it hands nothing over.",
+        |build, entry| {
+            let (_, nodes) = nodes_of(build, &entry.node)?;
+            Some(at_services(build, nodes, "is killed", runs_not, |host, stage| {
+                stage.world.kill_cluster_service(host.id(), stage.sched);
+            }))
+        },
+    ),
+    word(
+        key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
+        "The machine is so busy that its cluster service gets no time: to the others it looks dead.",
+        |build, entry| {
+            let (_, nodes) = nodes_of(build, entry.node.or_key("on")?)?;
+            let lasts = entry.node.keys().parse("lasts", values::range);
+            let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
+            let how = format!("hangs {long}");
+            Some(at_services(build, nodes, &how, runs_not, move |host, stage| {
+                stage.world.hang_cluster_service(host.id(), true, stage.sched);
+                if let Some(DurationRange { low, high }) = lasts {
+                    let at = stage.now() + stage.chance("lasts").duration(low, high);
+                    stage.later(at, host, move |stage| {
+                        stage.world.hang_cluster_service(host.id(), false, stage.sched);
+                    });
+                }
+            }))
+        },
+    ),
+    word(
+        key("change_password", Either(ANY_CLUSTER), "The services' account gets a new password."),
+        "The password of the account under which the cluster services run is changed in the domain: who starts \
+         anew with the old one is let in nowhere (Q317232).",
+        |build, entry| {
+            let node = &entry.node;
+            let cluster = cluster_named(build, Some(node), node.span)?;
+            let name = &build.plan.cluster(cluster).name;
+            let says = format!("the account of the services of {name} gets a new password");
+            Some(Step::new(says, move |stage| stage.world.change_password(cluster.index())))
+        },
+    ),
+    word(
+        key("delete_file", Table(&FILE), "Deletes a file of a cluster."),
+        "Somebody cleans up the quorum disk, or a virus scanner does.",
+        |build, entry| {
+            if let Some(how) = entry.node.table()?.get("how") {
+                build.mistake(how.span, "a deleted file has no `how`");
+            }
+            change_file(build, entry, "is deleted", |_| None)
+        },
+    ),
+    word(
+        key("damage_file", Table(&FILE), "Damages a file of a cluster."),
+        "A bad sector, or a power cut in the middle of a write: the file is there, and wrong.",
+        |build, entry| match entry.node.table()?.text("how") {
+            Some("truncate") => change_file(build, entry, "is cut in half", |mut bytes| {
+                bytes.truncate(bytes.len() / 2);
+                Some(bytes)
+            }),
+            Some("empty") => change_file(build, entry, "is emptied", |_| None),
+            _ => change_file(build, entry, "is damaged", |mut bytes| {
+                let middle = bytes.len() / 2;
+                let end = (middle + 16).min(bytes.len());
+                bytes[middle..end].iter_mut().for_each(|byte| *byte = !*byte);
+                Some(bytes)
+            }),
+        },
+    ),
+    word(
+        key("replace_disk", Ref("disk"), "Puts a new, empty disk in the place of a shared one."),
+        "A shared disk has died and a new one is in its place. The cluster knows disks by their signatures, and \
+         does not know this one (Q243195).",
+        |build, entry| {
+            let (cluster, disk) = disk_named(build, &entry.node)?;
+            let says = format!(
+                "{} is replaced by a new one",
+                describe_disks(&build.words(), cluster, &[disk])
+            );
+            let place = usize::from(disk.0);
+            Some(Step::new(says, move |stage| {
+                let site = cluster.index();
+                let spec = stage.world.clusters()[site].spec().disks.get(place).copied();
+                let replace = |bus: &mut SharedBus, now| {
+                    let old = bus.signatures().nth(place);
+                    let (old, spec) = old.zip(spec)?;
+                    let signature = Signature(old.0 ^ NEW_DISK);
+                    bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now).ok()
+                };
+                if stage.world.with_bus(site, replace, stage.sched).is_none() {
+                    stage.remark("nothing comes of it: the disk is not there");
+                }
+            }))
+        },
+    ),
+    table_word(
+        key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
+        "An administrator writes the old signature onto the new disk with dumpcfg, so that the cluster knows it.",
+        |build, table| {
+            let (cluster, disk) = disk_named(build, table.get("disk")?)?;
+            let signature = signature_in(build, table.get("signature")?)?;
+            let whose = describe_disks(&build.words(), cluster, &[disk]);
+            let says = format!("{whose} gets the signature {signature:08X}");
+            Some(Step::new(says, move |stage| {
+                let sign = |bus: &mut SharedBus, now| {
+                    let old = bus.signatures().nth(usize::from(disk.0))?;
+                    bus.sign(old, Signature(signature), now).ok()
+                };
+                if stage.world.with_bus(cluster.index(), sign, stage.sched).is_none() {
+                    stage.remark("nothing comes of it: another disk has that signature");
+                }
+            }))
+        },
+    ),
+];
+
+/// Another number for a disk that was replaced.
+const NEW_DISK: u32 = 0x5A5A_0000;
+/// A table, or nodes alone.
+const START_KINDS: &[Kind] = &[Table(&START), Hosts];
+const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
+
+static START: Spec = spec(
+    "a start of the cluster service",
+    &[
+        must("on", Hosts, NODES),
+        key("switches", List(&Word(&SWITCHES)), "What it is started with. Default none."),
+        key("force_quorum", Hosts, "Nodes of a forced majority node set."),
+    ],
+);
+static HANG: Spec = spec(
+    "a hung cluster service",
+    &[must("on", Hosts, NODES), key("lasts", Range, "How long. Default: until it is killed.")],
+);
+static FILE: Spec = spec(
+    "a file of a cluster",
+    &[
+        must(
+            "file",
+            Text,
+            "quorum-log, hive-checkpoint, checkpoint, clusdb, or a path such as Q:\\MSCS\\x.",
+        ),
+        WHICH,
+        key("resource", Ref("resource"), "Of a checkpoint: whose."),
+        key("key", Text, "Of a checkpoint: which key. Default: all of the resource's."),
+        key("on", Hosts, "Of clusdb: on which nodes. Default: all."),
+        key("how", Word(&["damage", "truncate", "empty"]), "What is done. Default damage."),
+    ],
+);
+static SIGNATURE: Spec = spec(
+    "a change of a signature",
+    &[
+        must("disk", Ref("disk"), "Which disk."),
+        must("signature", Text, "Eight hexadecimal digits."),
+    ],
+);
+
+fn runs(host: HostRef, world: &World) -> bool {
+    service(host.id(), world).is_some()
+}
+
+/// Why nothing can be done to the cluster service of a host.
+fn runs_not(host: HostRef, world: &World) -> Option<&'static str> {
+    away(host, world).or((!runs(host, world)).then_some("does not run the cluster service"))
+}
+
+/// Nodes of a step, all of one cluster.
+fn nodes_of(build: &mut Build<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
+    let target = build.step_hosts(node)?;
+    let cluster = one_cluster(build, &target, node.span)?;
+    Some((cluster, target))
+}
+
+/// Does something to the cluster service of each of these nodes, unless `why_not` says why not.
+fn at_services(
+    build: &Build<'_>,
+    nodes: HostTarget,
+    how: &str,
+    why_not: fn(HostRef, &World) -> Option<&'static str>,
+    act: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
+) -> Step {
+    let says = format!("the cluster service of {} {how}", build.words().target(&nodes));
+    Step::new(says, move |stage| {
+        let hosts = stage.targets(&nodes);
+        stage.remark_idle(&hosts, why_not);
+        hosts.into_iter().for_each(|host| act(host, stage));
+    })
+}
+
+fn start_service(build: &mut Build<'_>, node: &Item) -> Option<Step> {
+    let (cluster, nodes) = nodes_of(build, node.or_key("on")?)?;
+    let switches = start_switches(build, &build.plan.cluster(cluster).clone(), node.keys());
+    let with = super::explain::start_switches(&switches);
+    let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
+    let why_not = |host, world: &World| {
+        away(host, world).or(runs(host, world).then_some("runs the cluster service already"))
+    };
+    Some(at_services(build, nodes, &how, why_not, move |host, stage| {
+        stage.world.start_cluster_service(host.id(), switches, stage.sched);
+    }))
+}
+
+/// What becomes of the bytes of a file; `None` for none at all.
+type Edit = fn(Vec<u8>) -> Option<Vec<u8>>;
+
+/// Finds files of a cluster: the place of their disk on the bus, and their paths.
+type Find = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
+
+fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Option<Step> {
+    let table = entry.node.table()?;
+    let node = table.get("file")?;
+    let text = node.text()?;
+    if text == "checkpoint" {
+        let Some(of) = table.get("resource") else {
+            build.out.refuse(node.span, "whose checkpoint?", "add `resource`");
+            return None;
+        };
+        let (cluster, resource) = resource_named(build, of)?;
+        let key = checkpointed_key(build, cluster, resource, table.get("key"))?;
+        let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
+        let whose = describe_resource(&build.words(), cluster, resource);
+        let says = format!("the checkpoint of {which} of {whose} {is}");
+        let find: Find = Box::new(move |site, world| {
+            Some((quorum_place(site)?, checkpoints(resource, key.as_deref(), site, world)))
+        });
+        return Some(tamper(cluster, says, find, edit));
+    }
+    let nodes = match table.get("on").filter(|_| text == "clusdb") {
+        Some(on) => Some(nodes_of(build, on)?),
+        None => None,
+    };
+    let cluster = match &nodes {
+        Some((cluster, _)) => *cluster,
+        None => cluster_named(build, table.get("cluster"), entry.key_span)?,
+    };
+    let plan = build.plan.cluster(cluster);
+    let name = &plan.name;
+    let (says, find): (String, Find) = match text {
+        "quorum-log" => {
+            let log = vec![quorum::LOG.to_string()];
+            let find =
+                move |site: &ClusterSite, _: &World| Some((quorum_place(site)?, log.clone()));
+            (format!("the quorum log of {name}"), Box::new(find))
+        }
+        "hive-checkpoint" => {
+            let find = |site: &ClusterSite, world: &World| {
+                let place = quorum_place(site)?;
+                let disk = site.bus(world).signatures().nth(place)?;
+                let names = site.bus(world).file_names(disk, "MSCS\\chk");
+                Some((place, names.into_iter().max().into_iter().collect()))
+            };
+            (format!("the newest hive checkpoint of {name}"), Box::new(find))
+        }
+        "clusdb" => {
+            let all = || HostTarget { hosts: plan.hosts.clone(), choose: Choose::All };
+            let nodes = nodes.map_or_else(all, |(_, nodes)| nodes);
+            let says = format!("CLUSDB of {} {is}", build.words().target(&nodes));
+            return Some(Step::new(says, move |stage| {
+                for host in stage.targets(&nodes) {
+                    stage.world.rewrite_clusdb(host.id(), edit, stage.sched);
+                }
+            }));
+        }
+        path => {
+            let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
+            let disk = plan.config.disks.iter().position(|d| d.letter == letter);
+            let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
+                let words = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
+                let mistake =
+                    Mistake::new(node.span, format!("`{text}` is no file of the cluster"));
+                let mistake = mistake.suggest(nearest(text, words.into_iter()));
+                build.out.add(mistake.note(format!(
+                    "write {}, or a path on a shared disk such as Q:\\MSCS\\quolog.log",
+                    words.join(", ")
+                )));
+                return None;
+            };
+            let paths = vec![path.to_string()];
+            let whose = describe_disks(&build.words(), cluster, &[DiskId(disk as u16)]);
+            (format!("{path} of {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
+        }
+    };
+    Some(tamper(cluster, format!("{says} {is}"), find, edit))
+}
+
+/// Changes files on a shared disk.
+fn tamper(cluster: ClusterRef, says: String, find: Find, edit: Edit) -> Step {
+    Step::new(says, move |stage| {
+        let site = &stage.world.clusters()[cluster.index()];
+        let (place, paths) = find(site, stage.world).unwrap_or_default();
+        if paths.is_empty() {
+            stage.remark("nothing comes of it: there is no such file");
+        }
+        let rewrite = |bus: &mut SharedBus, _| {
+            let Some(disk) = bus.signatures().nth(place) else { return };
+            for path in paths {
+                bus.tamper(disk, &path, edit);
+            }
+        };
+        stage.world.with_bus(cluster.index(), rewrite, stage.sched);
+    })
+}
+
+/// Where the quorum disk stands on the bus.
+fn quorum_place(site: &ClusterSite) -> Option<usize> {
+    site.spec().config.quorum_disk().map(|disk| usize::from(disk.0))
+}
+
+/// The files of a resource's registry checkpoints, or of one key of them.
+fn checkpoints(
+    resource: ResourceId,
+    key: Option<&str>,
+    site: &ClusterSite,
+    world: &World,
+) -> Vec<String> {
+    // Any database will do: numbers and names of checkpoints are the same in all.
+    let database = site.spec().hosts.iter().find_map(|&host| service(host, world));
+    let Some(database) = database.map(ClusterNode::database) else { return Vec::new() };
+    let wanted = key.and_then(|key| KeyPath::parse(key).ok());
+    let all = database.checkpoints(resource).into_iter();
+    all.filter(|(_, key)| wanted.as_ref().is_none_or(|wanted| wanted == key))
+        .map(|(number, _)| database.checkpoint_file(resource, number))
+        .collect()
+}

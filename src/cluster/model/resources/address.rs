@@ -1,0 +1,116 @@
+//! IP Address (Q168567): asks by ARP for its own address, takes it, and tells everybody by the same ARP.
+//!
+//! Who has the address and answers is a conflict (error 5057). Each address with NetBIOS gets a NetBT of its
+//! own, as on Windows.
+
+use super::{AddressCode, Code, DllPhase, ResourceFailure};
+use crate::model::service::ClusterHost;
+use crate::{FailureCause, NetworkId, ResourceId, ResourceKind};
+use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{Desk, HostNotice};
+
+/// ERROR_CLUSTER_IPADDR_IN_USE.
+const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
+/// ERROR_CLUSTER_INVALID_NETWORK, event 1048: the node has no adapter with the address that it was set up
+/// with on the network of the resource.
+const NO_NETWORK: ResourceFailure = ResourceFailure::with(5054, FailureCause::AdapterParameter);
+/// ERROR_CLUSTER_NETINTERFACE_NOT_FOUND, event 1045: no interface can be made on a dead adapter.
+const NO_LINK: ResourceFailure = ResourceFailure::with(5047, FailureCause::TcpIpInterface);
+/// NetBIOS addresses of a node at most (Q248605).
+const NETBIOS_MAX: usize = 64;
+/// ERROR_NETBIOS_LIMIT: what event 1044 comes with (Q232910).
+const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
+
+impl ClusterHost {
+    /// The cluster addresses this node has now, and whether they can have names.
+    pub(in crate::model) fn attached(
+        &self,
+    ) -> impl Iterator<Item = (ResourceId, InterfaceId, bool)> {
+        self.dlls.iter().zip(0..).filter_map(|(dll, r)| match dll.code {
+            Code::Address(code) if code.attached => {
+                Some((ResourceId(r), code.interface?, code.has_names))
+            }
+            _ => None,
+        })
+    }
+
+    /// Whether this node has a cluster address now: the resource's.
+    pub fn has_address(&self, resource: ResourceId) -> bool {
+        self.attached().any(|(r, _, _)| r == resource)
+    }
+
+    /// Nobody has answered so far: take it, or fail.
+    pub(super) fn take_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        match self.try_address(resource, desk) {
+            Ok(()) => self.is_online(resource),
+            Err(why) => self.failed(resource, why, desk),
+        }
+    }
+
+    fn try_address(
+        &mut self,
+        resource: ResourceId,
+        desk: &mut Desk<'_>,
+    ) -> Result<(), ResourceFailure> {
+        let dll = self.dll(resource).ok_or(NO_NETWORK)?;
+        let (&ResourceKind::IpAddress { address, network, netbios }, &Code::Address(code)) =
+            (&dll.config.kind, &dll.code)
+        else {
+            return Err(NO_NETWORK);
+        };
+        let (card, known_as) = self.card(network).ok_or(NO_NETWORK)?;
+        if desk.place_of(card).2 != known_as {
+            // To the cluster an adapter with another address is on a new network (Q230356, Q267548).
+            return Err(NO_NETWORK);
+        }
+        if self.spec.config.profile.detects_link_failure && !desk.is_up(card) {
+            // Where link failures are seen, no address is added to a dead adapter (Q257925).
+            return Err(NO_LINK);
+        }
+        if netbios && self.attached().filter(|(.., has_names)| *has_names).count() >= NETBIOS_MAX {
+            return Err(NETBIOS_LIMIT);
+        }
+        let taken = desk.take_address(card, address, code.interface);
+        let interface = taken.ok_or(ADDRESS_IN_USE)?;
+        self.dlls[usize::from(resource.0)].code = Code::Address(AddressCode {
+            interface: Some(interface),
+            attached: true,
+            has_names: netbios,
+        });
+        desk.notify(HostNotice::AddressUp { number: resource.0, interface, has_names: netbios });
+        Ok(())
+    }
+
+    /// The address is given up at once; names that are still there are not released.
+    pub(super) fn drop_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        let dll = self.dlls.get_mut(usize::from(resource.0));
+        let Some(Code::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
+        let attached = std::mem::take(&mut code.attached);
+        if let Some(interface) = code.interface.filter(|_| attached) {
+            self.names.retain(|(number, _), _| *number != resource.0);
+            desk.notify(HostNotice::AddressDown { number: resource.0, interface });
+        }
+    }
+
+    /// The adapter of a network has failed, or works again: so do the addresses on it, and where that is
+    /// seen (Q257925) their resources.
+    pub(in crate::model) fn addresses_follow_adapter(
+        &mut self,
+        network: NetworkId,
+        works: bool,
+        desk: &mut Desk<'_>,
+    ) {
+        let seen = self.spec.config.profile.detects_link_failure;
+        for (resource, interface, _) in self.attached().collect::<Vec<_>>() {
+            let kind = self.dll(resource).map(|dll| &dll.config.kind);
+            let is_there =
+                matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network);
+            if is_there {
+                desk.set_up(interface, works);
+            }
+            if is_there && seen && self.phase(resource) == DllPhase::Running {
+                self.tell_health(resource, works);
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Network Name: the name is registered through the NetBT of the addresses it depends on, with the name
+//! servers of the node it is on (Q195462). A refused registration fails the resource (Q217199).
+
+use super::{DllPhase, ResourceFailure};
+use crate::model::service::ClusterHost;
+use crate::{FailureCause, ResourceId, ResourceKind};
+use winstorm_sim::{Desk, HostNotice, NameIs};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// ERROR_RESOURCE_NOT_FOUND: no address with NetBIOS to register on (Q217057).
+const NO_ADDRESS: ResourceFailure = ResourceFailure::with(5007, FailureCause::NameNotRegistered);
+/// ERROR_DUP_NAME: somebody has the name (event 1052 and its kin).
+const DUPLICATE_NAME: ResourceFailure = ResourceFailure::with(52, FailureCause::NameNotRegistered);
+/// The services whose names a virtual server has: workstation and server.
+const SUFFIXES: [Suffix; 2] = [Suffix::WORKSTATION, Suffix::SERVER];
+
+impl ClusterHost {
+    /// The names of a Network Name resource.
+    pub(in crate::model) fn names_of(&self, resource: ResourceId) -> Vec<NetbiosName> {
+        match self.dll(resource).map(|dll| &dll.config.kind) {
+            Some(ResourceKind::NetworkName { name }) => {
+                SUFFIXES.into_iter().filter_map(|s| NetbiosName::new(name, s).ok()).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The addresses with NetBIOS that a resource depends on and this node has.
+    fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
+        let mut below = self.below(resource);
+        below.retain(|r| self.attached().any(|(a, _, has_names)| a == *r && has_names));
+        below
+    }
+
+    pub(super) fn name_online(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        if !self.ask_names(resource, true, desk) {
+            self.failed(resource, NO_ADDRESS, desk);
+        }
+    }
+
+    pub(super) fn name_offline(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        self.drop_name(resource, desk);
+        self.look_at_name(resource, desk);
+    }
+
+    /// The name goes at once: released if there still is an address to release it from.
+    pub(super) fn drop_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        self.ask_names(resource, false, desk);
+    }
+
+    /// Tells the addresses below a name to hold it, or to give it up. Whether there are any.
+    fn ask_names(&self, resource: ResourceId, wanted: bool, desk: &mut Desk<'_>) -> bool {
+        let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
+        for address in &addresses {
+            for &name in &names {
+                desk.notify(HostNotice::Name { number: address.0, name, wanted });
+            }
+        }
+        !names.is_empty() && !addresses.is_empty()
+    }
+
+    /// A name of a cluster address has another state.
+    pub(in crate::model) fn name_is(
+        &mut self,
+        number: u16,
+        name: NetbiosName,
+        state: NameIs,
+        desk: &mut Desk<'_>,
+    ) {
+        if !self.has_address(ResourceId(number)) {
+            return;
+        }
+        match state {
+            NameIs::Gone => self.names.remove(&(number, name)),
+            state => self.names.insert((number, name), state),
+        };
+        let all = (0..self.dlls.len() as u16).map(ResourceId);
+        let concerned: Vec<ResourceId> =
+            all.filter(|&r| self.runs(r) && self.names_of(r).contains(&name)).collect();
+        concerned.into_iter().for_each(|r| self.look_at_name(r, desk));
+    }
+
+    /// Whether a name that is on its way has arrived, or one that is there was lost.
+    fn look_at_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+        let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
+        let held = self.names.iter().filter(|((address, name), _)| {
+            addresses.contains(&ResourceId(*address)) && names.contains(name)
+        });
+        let states: Vec<NameIs> = held.map(|(_, state)| *state).collect();
+        let conflict = states.contains(&NameIs::Refused);
+        let registered = states.iter().filter(|state| **state == NameIs::Held).count();
+        match self.phase(resource) {
+            DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, desk),
+            DllPhase::Starting if registered == names.len() * addresses.len() => {
+                self.is_online(resource);
+            }
+            DllPhase::Running if conflict => self.tell_health(resource, false),
+            DllPhase::Stopping if states.is_empty() => self.is_offline(resource, desk),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! Clusters in scenarios: what they add to the language and to plans, and how a plan's come into a world.
+
+use super::measures::RULES;
+use super::plan::{ClusterPlan, ClusterPlanExt};
+use super::reading::servers::clustered_server;
+use super::{ClusterSpec, ClusterWorld, explain, grammar};
+use crate::ClusterProfile;
+use crate::model::reading::refs::{cluster_named, nodes_in_words};
+use crate::model::reading::servers::clustered_servers;
+use crate::model::reading::{read_clusters, reserve_virtual_addresses};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::nameserver::model::install_clustered_wins;
+use winstorm_netbios::wins::model::plan::{WinsPlanExt, wins_install};
+use winstorm_scenario::document::{Span, text_node};
+use winstorm_scenario::grammar::Brought;
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::{
+    Build, Explained, HostRef, HostTarget, IfOwn, Plan, RawWorld, ReadPass, Setup, Sort, Words,
+    WorldPlan,
+};
+use winstorm_sim::HostId;
+use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
+
+/// What clusters set up.
+pub(super) struct ClusterSetup;
+
+impl Setup for ClusterSetup {
+    fn is_in(&self, plan: &Plan) -> bool {
+        !plan.clusters().is_empty()
+    }
+
+    fn keys(&self) -> &'static [Brought] {
+        grammar::KEYS
+    }
+
+    fn sort_of(&self, table: &str) -> Option<Sort> {
+        (table == "cluster").then_some(Sort::Joined)
+    }
+
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+        match pass {
+            ReadPass::Ground => reserve_virtual_addresses(build),
+            ReadPass::Joined => read_clusters(build),
+            ReadPass::Settings => clustered_servers(build),
+        }
+    }
+
+    fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
+        if plan.clusters().is_empty() { &[] } else { &["cluster NAME"] }
+    }
+
+    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+        let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
+        let cluster = cluster_named(build, Some(&name), span);
+        Some(cluster.map(|cluster| build.plan.cluster(cluster).hosts.clone()))
+    }
+
+    fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+        nodes_in_words(build, text, span)
+    }
+
+    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+        let words = ["both-nodes", "all-nodes", "quorum-owner"];
+        sort == Sort::Joined && words.iter().any(|word| text.contains(word))
+    }
+
+    fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
+        clustered_server(plan, text).map(|server| (plan.server_address(server), server))
+    }
+
+    fn measured(&self, plan: &WorldPlan, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+        let all = plan.clusters().iter();
+        Some(match word {
+            "CLUSTER" => all.map(|cluster| cluster.name.clone()).collect(),
+            "GROUP" => {
+                let meant = all.filter(|cluster| within.is_none_or(|name| name == cluster.name));
+                meant.flat_map(|c| &c.config.groups).map(|group| slug(&group.name)).collect()
+            }
+            "RULE" => RULES.iter().map(|rule| rule.to_string()).collect(),
+            _ => return None,
+        })
+    }
+
+    fn explain(&self, plan: &Plan, said: &mut Explained) {
+        let (words, all) = (&Words { plan }, plan.clusters().iter());
+        let clusters = all.clone().map(|cluster| explain::cluster(words, cluster)).collect();
+        let groups =
+            all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(words, c, at)));
+        said.behind_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
+    }
+
+    fn join(&self, RawWorld { plan, world, sched, actor_names }: &mut RawWorld<'_>) {
+        for cluster in plan.clusters() {
+            actor_names.push(format!("bus {}", cluster.name));
+            let actor = sched.add_actor();
+            let spec = ClusterSpec {
+                config: Arc::new(cluster.config.clone()),
+                hosts: cluster.hosts.iter().map(|host| HostId(host.0)).collect(),
+                subnets: cluster.subnets.clone(),
+                bus: bus(cluster),
+                disks: disks(cluster),
+                switches: cluster.switches,
+                starts_after: cluster.starts_after.ends(),
+                restarts_after: cluster.config.profile.service_restarts_after(),
+            };
+            // Before the cluster, which saves what it finds in registries.
+            for (index, (wins, &node)) in
+                cluster.wins_at_nodes.iter().zip(&cluster.hosts).enumerate()
+            {
+                let path = format!("cluster/{}/wins/{index}", cluster.config.name);
+                let install = wins_install(plan, wins, plan.hosts[node.index()].address);
+                let wins = (install, plan.group_of(node).hardware());
+                install_clustered_wins(world, HostId(node.0), &path, wins, sched);
+            }
+            let site = world.add_cluster(spec, actor, sched);
+            for (disk, plan) in disks(cluster).iter().zip(&cluster.disks) {
+                if plan.dirty {
+                    let fault = BusFault::Media { disk: disk.signature, error: MediaError::Dirty };
+                    let done =
+                        world.with_bus(site, |bus, _| bus.fault(&fault, SimTime::ZERO), sched);
+                    debug_assert!(done.is_ok(), "the disk was attached above: {done:?}");
+                }
+            }
+        }
+    }
+}
+
+fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {
+    let all = cluster.config.disks.iter().zip(&cluster.disks);
+    all.map(|(disk, plan)| SharedDiskSpec {
+        platter: plan.platter,
+        ..SharedDiskSpec::new(Signature(disk.signature))
+    })
+    .collect()
+}
+
+/// The bus of a cluster: its version's faults, the longest check any of its disks is said to take.
+fn bus(cluster: &ClusterPlan) -> BusParams {
+    let ClusterProfile { reservation_renewal, arbitration_min, loser_breaks_reservation, .. } =
+        cluster.config.profile;
+    let unsafe_arbitration = arbitration_min.is_zero();
+    let usual = BusParams::default();
+    let check = cluster.disks.iter().filter_map(|disk| disk.chkdsk).max();
+    BusParams {
+        renewal: reservation_renewal,
+        check: check.unwrap_or(usual.check),
+        check_per_gib: if check.is_some() { SimDuration::ZERO } else { usual.check_per_gib },
+        // NTFS repairs by its log what a dead node left.
+        recovers_by_log: true,
+        quirks: BusQuirks {
+            loser_breaks_reservation,
+            stale_mounts_go_on: unsafe_arbitration,
+            ..BusQuirks::default()
+        },
+        ..usual
+    }
+}

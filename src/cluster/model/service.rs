@@ -1,0 +1,436 @@
+//! The cluster service on a simulated node: [`ClusterNode`] with the node's network, registry and disks, and
+//! the code of its resources.
+//!
+//! Its process comes and goes while the node runs; what belongs to the node's drivers and to the service
+//! control manager stays.
+
+use super::resources::Dll;
+use super::site::{ClusterSite, ClusterSpec, Clusters};
+use crate::model::news::{ClusterNews, ENDED_WITH_ERROR};
+use crate::{
+    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
+    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
+    Ticket,
+};
+use std::collections::{BTreeMap, VecDeque};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{Machine, Outbox, RestingStream, SimDuration, SimTime};
+use winstorm_registry::{KeyPath, WatchId, is_name};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{Death, Desk, Heard, HostNotice, Life, NameIs, Service, What};
+use winstorm_wire::NetbiosName;
+
+/// The hive of the cluster database.
+pub const CLUSTER_KEY: &str = "Cluster";
+/// Requests of programs that know the cluster; those of administrators are numbered by whoever directs.
+pub(super) const OWN_REQUEST: u32 = u32::MAX;
+/// A shutdown goes on without a cluster service that has not answered for so long after its budget.
+const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
+
+/// A node's adapter on a network, with the address that the cluster knows.
+pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
+
+/// What has a time of its own.
+#[derive(Debug)]
+pub(super) enum Due {
+    /// A disk is done with what it was asked.
+    Answer(ClusterInput<'static>),
+    /// A volume that was being mounted can be completed.
+    Mounted(Ticket, DiskId),
+    /// A resource DLL is done, unless it was called again since this call.
+    Step { resource: ResourceId, call: u32, online: bool },
+}
+
+/// The cluster service on a node.
+#[derive(Debug)]
+pub struct ClusterHost {
+    /// Which of the world's clusters.
+    site: usize,
+    pub(super) node: NodeId,
+    pub(super) spec: Arc<ClusterSpec>,
+    /// By node and network.
+    pub(super) cards: Arc<[Vec<Card>]>,
+    /// Adapters of this node that do not work, whether the node is on or not.
+    dead_cards: Vec<InterfaceId>,
+    pub(super) machine: Option<Box<ClusterNode>>,
+    pub(super) out: Outbox<ClusterOutput>,
+    /// It stands still: nothing but its drivers goes on.
+    pub(super) hung: bool,
+    went_on: Option<SimTime>,
+    /// When it is started next; the start's switches.
+    start_at: Option<SimTime>,
+    switches: Option<StartSwitches>,
+    /// A shutdown goes on without it from this time.
+    stop_by: Option<SimTime>,
+    halted: Option<HaltReason>,
+    /// What the service gets as soon as it has nothing else to do.
+    pub(super) answers: VecDeque<ClusterInput<'static>>,
+    /// What comes later, by time and order.
+    due: BTreeMap<(SimTime, u32), Due>,
+    asked: u32,
+    pub(super) watches: BTreeMap<Ticket, (WatchId, KeyPath)>,
+    pub(super) dlls: Vec<Dll>,
+    /// Names of its cluster addresses, by the resource of the address.
+    pub(super) names: BTreeMap<(u16, NetbiosName), NameIs>,
+    /// The state of each resource as the service told it last.
+    pub(super) states: Vec<ResourceState>,
+    /// Groups it says it owns.
+    pub(super) owns: Vec<bool>,
+    chance: RestingStream,
+}
+
+/// For those who watch.
+impl ClusterHost {
+    pub(super) fn new(
+        site: usize,
+        node: NodeId,
+        spec: Arc<ClusterSpec>,
+        cards: Arc<[Vec<Card>]>,
+    ) -> ClusterHost {
+        let config = &spec.config;
+        ClusterHost {
+            site,
+            node,
+            cards,
+            dead_cards: Vec::new(),
+            machine: None,
+            out: Outbox::default(),
+            hung: false,
+            went_on: None,
+            start_at: None,
+            switches: None,
+            stop_by: None,
+            halted: None,
+            answers: VecDeque::new(),
+            due: BTreeMap::new(),
+            asked: 0,
+            watches: BTreeMap::new(),
+            dlls: config.resources.iter().cloned().map(Dll::new).collect(),
+            names: BTreeMap::new(),
+            states: vec![ResourceState::Offline; config.resources.len()],
+            owns: vec![false; config.groups.len()],
+            chance: RestingStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
+            spec,
+        }
+    }
+
+    /// The cluster service, while it runs.
+    pub fn service(&self) -> Option<&ClusterNode> {
+        self.machine.as_deref()
+    }
+
+    /// Whether the service runs, and not stands still.
+    pub fn is_awake(&self) -> bool {
+        self.machine.is_some() && !self.hung
+    }
+
+    /// When the service last went on after it, or its host, had stood still. Until it has found out what
+    /// happened meanwhile it does as if nothing had.
+    pub fn went_on(&self) -> Option<SimTime> {
+        self.went_on
+    }
+
+    /// Whether it says that it owns a group.
+    pub fn owns(&self, group: GroupId) -> bool {
+        self.owns.get(usize::from(group.0)).copied().unwrap_or(false)
+    }
+
+    /// The state of a resource as this node's service told it last.
+    pub fn state(&self, resource: ResourceId) -> ResourceState {
+        self.states.get(usize::from(resource.0)).copied().unwrap_or_default()
+    }
+
+    /// How many resources of a group are online here, as this node's service told it last.
+    pub fn online_in(&self, group: GroupId) -> usize {
+        let all = self.dlls.iter().zip(&self.states);
+        all.filter(|(dll, state)| dll.config.group == group && **state == ResourceState::Online)
+            .count()
+    }
+
+    /// What the database said of a resource when its code was started here last: new properties count from
+    /// the next start.
+    pub fn started(&self, resource: ResourceId) -> Option<&ResourceConfig> {
+        self.dlls.get(usize::from(resource.0)).map(|dll| &dll.config)
+    }
+
+    /// A resource of a group whose code runs here.
+    pub fn runs_of(&self, group: GroupId) -> Option<ResourceId> {
+        let runs = |dll: &Dll| dll.config.group == group && dll.runs();
+        self.dlls.iter().position(runs).map(|place| ResourceId(place as u16))
+    }
+
+    /// Whether the code of a resource runs here.
+    pub fn runs(&self, resource: ResourceId) -> bool {
+        self.dlls.get(usize::from(resource.0)).is_some_and(Dll::runs)
+    }
+}
+
+/// The node.
+impl ClusterHost {
+    /// What the nodes share.
+    pub(super) fn site<'a>(&self, desk: &'a mut Desk<'_>) -> &'a mut ClusterSite {
+        &mut desk.shared::<Clusters>().0[self.site]
+    }
+
+    /// The adapters of a node, by network.
+    pub(super) fn cards_of(&self, node: NodeId) -> &[Card] {
+        let cards = usize::from(node.0).checked_sub(1).and_then(|place| self.cards.get(place));
+        cards.map_or(&[], Vec::as_slice)
+    }
+
+    /// Its adapter on a network.
+    pub(super) fn card(&self, network: NetworkId) -> Card {
+        self.cards_of(self.node).get(usize::from(network.0)).copied().flatten()
+    }
+
+    /// Something comes at its time, unless the service ends before.
+    pub(super) fn later(&mut self, at: SimTime, what: Due) {
+        self.due.insert((at, self.asked), what);
+        self.asked = self.asked.wrapping_add(1);
+    }
+
+    /// The adapter on a network fails, or works again.
+    pub(super) fn set_adapter(&mut self, network: NetworkId, works: bool, desk: &mut Desk<'_>) {
+        let Some((card, _)) = self.card(network) else { return };
+        let on = !matches!(desk.life(), Life::Off | Life::Booting);
+        self.dead_cards.retain(|dead| *dead != card);
+        if !works {
+            self.dead_cards.push(card);
+        }
+        desk.set_up(card, works && on);
+        if self.spec.config.profile.detects_link_failure && on {
+            self.answers.push_back(ClusterInput::Interface { network, works });
+        }
+        self.addresses_follow_adapter(network, works, desk);
+        self.drain(desk);
+    }
+}
+
+/// The service's process.
+impl ClusterHost {
+    /// Somebody starts it with these switches.
+    pub(super) fn start_with(&mut self, switches: StartSwitches, desk: &mut Desk<'_>) {
+        self.switches = Some(switches);
+        self.start(desk);
+    }
+
+    fn start(&mut self, desk: &mut Desk<'_>) {
+        self.start_at = None;
+        if self.machine.is_some() {
+            return;
+        }
+        let cards = self.cards_of(self.node).iter().enumerate();
+        let cards =
+            cards.filter_map(|(network, card)| Some((NetworkId(network as u8), (*card)?.0)));
+        let (up, down): (Vec<_>, Vec<_>) = cards.partition(|(_, card)| desk.is_up(*card));
+        if up.is_empty() && !down.is_empty() {
+            // RPC has nothing to listen on (Q171450).
+            self.switches = None;
+            self.halted = Some(HaltReason::CannotStart);
+
+            desk.tell(What::Logged(ENDED_WITH_ERROR));
+            return self.restart_later(desk);
+        }
+        let switches = self.switches.take().unwrap_or(self.spec.switches);
+        let switches = StartSwitches { account: self.site(desk).account, ..switches };
+        self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
+        (self.hung, self.halted) = (false, None);
+        desk.tell_news(ClusterNews::Up);
+        let clusdb = ClusterHost::read_own(CLUSDB, desk);
+        self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, desk);
+        if self.spec.config.profile.detects_link_failure {
+            self.answers.extend(
+                down.iter().map(|&(network, _)| ClusterInput::Interface { network, works: false }),
+            );
+        }
+        self.drain(desk);
+    }
+
+    /// Somebody stops it in order.
+    pub(super) fn stop_service(&mut self, desk: &mut Desk<'_>) {
+        self.start_at = None;
+        self.input(ClusterInput::Stop { shutting_down: false }, desk);
+        self.drain(desk);
+    }
+
+    /// Its process ends. The service control manager may start it again.
+    pub(super) fn kill(&mut self, desk: &mut Desk<'_>) {
+        if self.machine.is_some() {
+            self.ended(None, desk);
+            self.restart_later(desk);
+        }
+    }
+
+    /// It stands still, or goes on: nothing but its drivers does anything meanwhile.
+    pub(super) fn hang(&mut self, hung: bool, desk: &mut Desk<'_>) {
+        let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
+        machine.hang(hung);
+        self.hung = hung;
+        if !hung {
+            self.went_on = Some(desk.time());
+            if desk.life() == Life::On {
+                self.drain(desk);
+                self.on_deadline(desk);
+            }
+        }
+    }
+
+    /// Somebody asks it for something. Whether it can be asked.
+    pub(super) fn ask(&mut self, request: u32, control: &Control, desk: &mut Desk<'_>) -> bool {
+        let awake = self.is_awake();
+        if awake {
+            self.input(ClusterInput::Control { request, control }, desk);
+            self.drain(desk);
+        }
+        awake
+    }
+
+    fn restart_later(&mut self, desk: &Desk<'_>) {
+        if desk.life() == Life::On {
+            self.start_at = self.spec.restarts_after.map(|after| desk.time() + after);
+        }
+    }
+
+    /// It has stopped, or ended by itself for a reason: a shutdown of the node goes on.
+    pub(super) fn has_stopped(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
+        self.ended(why, desk);
+        if self.stop_by.take().is_some() {
+            desk.stopped();
+        } else if why.is_some() {
+            self.restart_later(desk);
+        }
+    }
+
+    /// The process is no more: what it ran is ended at once, its disks and addresses are taken away.
+    fn ended(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
+        if self.machine.take().is_none() {
+            return;
+        }
+        (self.halted, self.hung) = (why, false);
+        self.answers.clear();
+        self.due.clear();
+        self.states.fill(ResourceState::Offline);
+        self.owns.fill(false);
+        if let Some(registry) = desk.registry_mut() {
+            for (watch, _) in std::mem::take(&mut self.watches).into_values() {
+                // A registry that was read anew knows it no more.
+                let _ = registry.unwatch(watch);
+            }
+        }
+        self.end_all_resources(desk);
+        desk.on_bus(|bus, me, now| {
+            self.spec.disks.iter().for_each(|disk| bus.give_up(me, disk.signature, now));
+        });
+        let me = self.node;
+        let site = self.site(desk);
+        site.locks.retain(|_, locker| *locker != me);
+        site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
+        desk.tell_news(ClusterNews::Down(why));
+    }
+}
+
+impl Service for ClusterHost {
+    fn hears(&self, port: u16) -> bool {
+        port == PORT
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        let (from, to) = (*heard.from.ip(), *heard.to.ip());
+        let is_there = |card: &Card| card.is_some_and(|(_, own)| own == to);
+        if let Some(network) = self.cards_of(self.node).iter().position(is_there) {
+            let network = NetworkId(network as u8);
+            self.input(ClusterInput::Datagram { network, from, bytes: heard.bytes }, desk);
+            self.drain(desk);
+        }
+        None
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        let machine = self.machine.as_ref().and_then(|machine| machine.next_deadline());
+        let due = self.due.first_key_value().map(|((at, _), _)| *at);
+        machine.into_iter().chain(due).chain(self.start_at).chain(self.stop_by).min()
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        let now = desk.now();
+        let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
+        while let Some(first) = self.due.first_entry().filter(|first| first.key().0 <= now.time) {
+            let what = first.remove();
+            self.comes_due(what, desk);
+            self.drain(desk);
+        }
+        if is_due(self.start_at) {
+            self.start(desk);
+        }
+        if let Some(machine) = &mut self.machine
+            && is_due(machine.next_deadline())
+        {
+            let mut out = std::mem::take(&mut self.out);
+            machine.on_deadline(now, &mut out);
+            self.outputs(out, desk);
+            self.drain(desk);
+        }
+        if is_due(self.stop_by) {
+            self.has_stopped(None, desk);
+        }
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        self.dead_cards.iter().for_each(|&card| desk.set_up(card, false));
+        let (low, high) = self.spec.starts_after;
+        let mut chance = desk.streams().resume(self.chance);
+        self.start_at = Some(desk.time() + chance.duration(low, high));
+        self.chance = chance.rest();
+        self.switches = None;
+    }
+
+    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
+        self.start_at = None;
+        self.input(ClusterInput::Stop { shutting_down: true }, desk);
+        self.drain(desk);
+        let budget = self.spec.config.profile.shutdown_budget + STOP_GRACE;
+        self.stop_by = self.machine.as_ref().map(|_| desk.time() + budget);
+        self.machine.is_none()
+    }
+
+    fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
+        self.ended(None, desk);
+        (self.start_at, self.stop_by) = (None, None);
+        // Whoever had a file of this host open has it no more.
+        let me = self.node;
+        self.site(desk).locks.retain(|(owner, _), _| *owner != me);
+    }
+
+    fn resumed(&mut self, desk: &mut Desk<'_>) {
+        self.went_on = Some(desk.time());
+    }
+
+    fn registry_changed(&mut self, key: Option<&KeyPath>, desk: &mut Desk<'_>) {
+        self.tell_watched_keys(key, desk);
+        self.take_signals(desk);
+        self.drain(desk);
+    }
+
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+        match notice {
+            HostNotice::NameIs { number, name, state } => {
+                self.name_is(*number, *name, *state, desk)
+            }
+            HostNotice::Runs(name) => self.program_is(name, true, desk),
+            HostNotice::Fell(name) => self.program_is(name, false, desk),
+            HostNotice::Write { key, name, data } => {
+                let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
+                if is_name(hive, CLUSTER_KEY) {
+                    let (key, name, data) = (key.into(), name.clone(), data.into());
+                    let change = DbChange::SetValue { key, name, data };
+                    let control = &Control::ChangeDatabase(vec![change]);
+                    self.input(ClusterInput::Control { request: OWN_REQUEST, control }, desk);
+                }
+            }
+            _ => {}
+        }
+        self.drain(desk);
+    }
+}

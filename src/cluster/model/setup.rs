@@ -1,0 +1,99 @@
+//! A cluster is set up: the bus between its nodes, the service and the database on each.
+
+use super::registry::CALLER;
+use super::service::{CLUSTER_KEY, Card, ClusterHost};
+use super::site::{ClusterSite, ClusterSpec, Clusters};
+use super::storage::own_path;
+use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::{CLUSDB, Database, NodeId};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{BusSpec, World};
+
+/// Makes hosts that are off the nodes of a cluster: its number. `actor` receives what the bus does by itself.
+pub(super) fn set_up(
+    world: &mut World,
+    spec: ClusterSpec,
+    actor: ActorId,
+    sched: &mut Kernel,
+) -> usize {
+    let letters = spec.config.disks.iter().map(|disk| disk.letter);
+    let bus = BusSpec {
+        params: spec.bus.clone(),
+        disks: letters.zip(spec.disks.iter().copied()).collect(),
+        hosts: spec.hosts.clone(),
+        path: format!("cluster/{}/disks", spec.config.name),
+    };
+    let bus = world.add_bus(bus, actor, sched);
+    let mut database = Database::initial(&spec.config);
+    for &host in &spec.hosts {
+        if let Some(system) = world.host(host).system() {
+            database.take_in(system.registry());
+        }
+    }
+    let clusdb = database.save();
+    let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
+    let spec = Arc::new(spec);
+    let site = world.shared_mut::<Clusters>().0.len();
+    for (&host, node) in spec.hosts.iter().zip(1..) {
+        let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
+        world.add_service(host, Box::new(service));
+        world.with(host, sched, |_: &mut ClusterHost, desk| desk.keep_hive(CLUSTER_KEY));
+        if let Some(system) = world.host(host).system() {
+            let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
+            debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
+            system.disk().submit(SimTime::ZERO);
+        }
+    }
+    world.shared_mut::<Clusters>().0.push(ClusterSite {
+        bus,
+        locks: BTreeMap::new(),
+        account: 0,
+        owners: vec![None; spec.config.groups.len()],
+        spec: spec.clone(),
+    });
+    first_checkpoints(world, &spec, bus, sched);
+    site
+}
+
+/// The adapters of a node, as the configuration has them and as they are there.
+fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
+    let addresses = spec.config.nodes.get(place).map_or(&[][..], |node| &node.addresses);
+    let all = addresses.iter().zip(&spec.subnets);
+    all.map(|(address, &subnet)| {
+        let card = world.net.interface_at((*address)?)?;
+        let (on, address, owner) = world.net.interface(card);
+        (owner.0 == spec.hosts[place].0 && on == subnet).then_some((card, address))
+    })
+    .collect()
+}
+
+/// Keys that were listed before the run begins were saved when they were listed (Q174070: a key is
+/// checkpointed at once when it is added), as they are on the node where the administrator did it: the first
+/// that the group prefers, else the first of all.
+fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
+    let config = &spec.config;
+    // Without a disk the quorum is each node's own: there is nothing that all of them have.
+    let Some(signature) = config.quorum_disk().and_then(|disk| spec.signature(disk)) else {
+        return;
+    };
+    let database = Database::initial(config);
+    for (resource, number, key) in database.all_checkpoints() {
+        let group = config.resources[usize::from(resource.0)].group;
+        let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
+        let node = preferred.map_or(0, |node| usize::from(node.0).saturating_sub(1));
+        let Some(&host) = spec.hosts.get(node) else { continue };
+        let Some(registry) = world.host(host).system().map(|system| system.registry()) else {
+            continue;
+        };
+        let (saved, digest) = (registry.save(&key, CALLER), registry.digest(&key));
+        // A key that is not there, or closed to the service, could not be added at all.
+        let Ok(bytes) = saved else { continue };
+        let path = database.checkpoint_file(resource, number);
+        world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
+        let what = ClusterNews::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
+        world.with(host, sched, |_: &mut ClusterHost, desk| desk.tell_news(what));
+    }
+}

@@ -1,0 +1,296 @@
+//! What the cluster service does with disks: SCSI commands, files on the node's own disk, on shared ones and
+//! on those of other nodes. What a command does it does at once; its answer comes when the disk is done.
+
+use super::service::{ClusterHost, Due};
+use crate::{
+    ClusterInput, DiskId, FileOperation, FilePlace, FileResult, NodeId, ScsiCommand, ScsiResult,
+    Ticket,
+};
+use redb::StorageBackend;
+use std::io;
+use winstorm_base::{SimDuration, SimTime, hash_bytes};
+use winstorm_sim::Desk;
+use winstorm_sim::disk::Disk;
+use winstorm_sim::shared::{
+    BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
+    SharedBus, Signature,
+};
+
+/// What a file operation over the net takes longer than at home.
+const SHARE_TRIP: SimDuration = SimDuration::from_millis(2);
+/// When a redirector gives up a server that does not answer (SESSTIMEOUT is 45 s; a dead connection is seen
+/// sooner, after five transmissions).
+const SHARE_TIMEOUT: SimDuration = SimDuration::from_secs(5);
+
+/// The path on a node's own disk of a file below `%SystemRoot%\Cluster`.
+pub(super) fn own_path(path: &str) -> String {
+    format!("cluster/{path}")
+}
+
+/// SCSI.
+impl ClusterHost {
+    fn signature(&self, disk: DiskId) -> Signature {
+        self.spec.signature(disk).unwrap_or(Signature(0))
+    }
+
+    pub(super) fn scsi(
+        &mut self,
+        ticket: Ticket,
+        disk: DiskId,
+        command: ScsiCommand,
+        desk: &mut Desk<'_>,
+    ) {
+        let signature = self.signature(disk);
+        let done = desk.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
+        if let Some((at, result)) = done {
+            let answer = |result| Due::Answer(ClusterInput::Scsi { ticket, result });
+            self.later(at, result.map_or(Due::Mounted(ticket, disk), answer));
+        }
+    }
+
+    /// The mount that was begun is over.
+    pub(super) fn mounted(&mut self, disk: DiskId, desk: &mut Desk<'_>) -> ScsiResult {
+        let signature = self.signature(disk);
+        let mounted = desk.on_bus(|bus, me, now| bus.mounted(me, signature, now));
+        mounted.map_or(ScsiResult::Failed, |mounted| {
+            mounted.map_or_else(mount_result, |_| ScsiResult::Done)
+        })
+    }
+}
+
+/// What a command comes to, and when; nothing yet for a mount that was begun.
+fn command_disk(
+    bus: &mut SharedBus,
+    (me, disk): (Initiator, Signature),
+    command: ScsiCommand,
+    now: SimTime,
+) -> (SimTime, Option<ScsiResult>) {
+    let answer = match command {
+        ScsiCommand::ReserveUndisturbed if bus.is_disturbed(me) => {
+            return (bus.test(me, disk, now).at, Some(ScsiResult::Disturbed));
+        }
+        ScsiCommand::Reserve | ScsiCommand::ReserveUndisturbed => bus.reserve(me, disk, now),
+        ScsiCommand::Release => bus.release(me, disk, now),
+        ScsiCommand::Reset => bus.reset(me, ResetScope::Bus, now),
+        ScsiCommand::Test => bus.test(me, disk, now),
+        ScsiCommand::ResetDisk => bus.reset(me, ResetScope::Target(disk), now),
+        ScsiCommand::Mount { skip_chkdsk, conditional_mount } => {
+            let rule = MountRule { skip_chkdsk, conditional_mount };
+            let answer = bus.mount(me, disk, rule, now);
+            return (answer.at, answer.result.err().map(mount_result));
+        }
+        ScsiCommand::Dismount => {
+            let answer = bus.dismount(me, disk, now);
+            let result = match answer.result {
+                Ok(()) | Err(FileError::NotMounted) => ScsiResult::Done,
+                Err(FileError::Lost(why)) => scsi_result(Err(why)),
+                Err(_) => ScsiResult::Failed,
+            };
+            return (answer.at, Some(result));
+        }
+    };
+    (answer.at, Some(scsi_result(answer.result)))
+}
+
+/// Files.
+impl ClusterHost {
+    /// A file of the node's own, as it is now.
+    pub(super) fn read_own(path: &str, desk: &Desk<'_>) -> Option<Vec<u8>> {
+        desk.system()?.disk().read_file(&own_path(path)).ok().flatten()
+    }
+
+    pub(super) fn file(
+        &mut self,
+        ticket: Ticket,
+        place: FilePlace,
+        path: &str,
+        operation: FileOperation,
+
+        desk: &mut Desk<'_>,
+    ) {
+        let now = desk.time();
+        let (result, at) = match place {
+            FilePlace::Own => {
+                let Some(system) = desk.system() else { return };
+                let done = on_own_disk(system.disk(), path, operation, now);
+                system.disk().settle(now);
+                done
+            }
+            FilePlace::Replica(owner) => self.on_replica(owner, path, operation, desk),
+            FilePlace::Disk(disk) => {
+                let disk = self.signature(disk);
+                let done = desk
+                    .on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));
+                let Some(done) = done else { return };
+                if let Ok(FileResult::Content(Some(bytes))) = &done.result {
+                    desk.fold(hash_bytes(bytes));
+                }
+                let result = done.result.unwrap_or_else(|why| match why {
+                    FileError::Full => FileResult::Full,
+                    _ => FileResult::Failed,
+                });
+                (result, done.at)
+            }
+        };
+        self.later(at, Due::Answer(ClusterInput::File { ticket, result }));
+    }
+
+    /// Files that nodes share for the quorum of a majority node set (KB 258750).
+    fn on_replica(
+        &mut self,
+        owner: NodeId,
+        path: &str,
+        operation: FileOperation,
+
+        desk: &mut Desk<'_>,
+    ) -> (FileResult, SimTime) {
+        let (me, now) = (self.node, desk.time());
+        let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));
+        let ways = pairs.filter_map(|(own, other)| Some(((*own)?.0, (*other)?.0)));
+        let there = self.site(desk).host(owner);
+        let disk = there.and_then(|there| desk.folders_of(there, ways)).cloned();
+        let locks = &mut self.site(desk).locks;
+        let Some(disk) = disk else {
+            // A lock that cannot be reached any more is none.
+            locks.retain(|(whose, _), by| *whose != owner || *by != me);
+            return (FileResult::Failed, now + SHARE_TIMEOUT);
+        };
+        let key = (owner, path.to_owned());
+        let (result, at) = match operation {
+            _ if locks.get(&key).is_some_and(|locker| *locker != me) => (FileResult::Locked, now),
+            FileOperation::Lock => {
+                locks.insert(key, me);
+                (FileResult::Done, now)
+            }
+            FileOperation::Unlock => {
+                locks.remove(&key);
+                (FileResult::Done, now)
+            }
+            operation => on_own_disk(&disk, path, operation, now),
+        };
+        (result, at + if owner == me { SimDuration::ZERO } else { SHARE_TRIP })
+    }
+}
+
+/// What an operation on a node's own file comes to, and when.
+fn on_own_disk(
+    disk: &Disk,
+    path: &str,
+    operation: FileOperation,
+
+    now: SimTime,
+) -> (FileResult, SimTime) {
+    let result = try_own_disk(disk, &own_path(path), operation);
+    let result = result.unwrap_or_else(|error| match error.kind() {
+        io::ErrorKind::StorageFull => FileResult::Full,
+        _ => FileResult::Failed,
+    });
+    (result, disk.submit(now).unwrap_or(now))
+}
+
+fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result<FileResult> {
+    Ok(match operation {
+        // Nobody else opens a node's own files.
+        FileOperation::Lock | FileOperation::Unlock => FileResult::Done,
+        FileOperation::Read => FileResult::Content(disk.read_file(path)?),
+        FileOperation::Replace(bytes) => {
+            disk.replace_file(path, &bytes)?;
+            FileResult::Done
+        }
+        FileOperation::Overwrite(bytes) => {
+            let file = disk.open(path);
+            file.write(0, &bytes)?;
+            file.set_len(bytes.len() as u64)?;
+            file.sync_data()?;
+            FileResult::Done
+        }
+        FileOperation::Append(bytes) => {
+            let file = disk.open(path);
+            file.write(file.len()?, &bytes)?;
+            file.sync_data()?;
+            FileResult::Done
+        }
+        FileOperation::Delete => {
+            disk.remove_file(path);
+            FileResult::Done
+        }
+        FileOperation::DeleteTree => {
+            disk.names(path).iter().for_each(|name| disk.remove_file(name));
+            FileResult::Done
+        }
+        FileOperation::List => {
+            let cut = own_path("").len();
+            FileResult::Names(disk.names(path).iter().map(|n| n[cut..].to_owned()).collect())
+        }
+    })
+}
+
+fn on_shared_disk(
+    bus: &mut SharedBus,
+    (node, disk): (Initiator, Signature),
+    path: &str,
+    operation: FileOperation,
+
+    now: SimTime,
+) -> BusAnswer<FileResult, FileError> {
+    let done = |answer: BusAnswer<(), FileError>| {
+        let missing = answer.result == Err(FileError::NotFound);
+        let answer = if missing { BusAnswer { at: answer.at, result: Ok(()) } } else { answer };
+        answer.map(|()| FileResult::Done)
+    };
+    match operation {
+        FileOperation::Read => {
+            let answer = bus.read(node, disk, path, now);
+            let result = match answer.result {
+                Err(FileError::NotFound) => Ok(FileResult::Content(None)),
+                read => read.map(|bytes| FileResult::Content(Some(bytes))),
+            };
+            BusAnswer { at: answer.at, result }
+        }
+        FileOperation::Replace(bytes) => done(bus.replace(node, disk, path, &bytes, now)),
+        FileOperation::Overwrite(bytes) => done(bus.overwrite(node, disk, path, &bytes, now)),
+        FileOperation::Append(bytes) => {
+            done(bus.append(node, disk, path, &bytes, Flush::Through, now))
+        }
+        FileOperation::Delete => done(bus.delete(node, disk, path, now)),
+        FileOperation::DeleteTree => {
+            let listed = bus.list(node, disk, path, now);
+            let Ok(names) = listed.result else {
+                return BusAnswer { at: listed.at, result: Err(FileError::NotMounted) };
+            };
+            let mut last = BusAnswer { at: listed.at, result: Ok(()) };
+            for name in names {
+                last = bus.delete(node, disk, &name, now);
+                if !matches!(last.result, Ok(()) | Err(FileError::NotFound)) {
+                    break;
+                }
+            }
+            done(last)
+        }
+        FileOperation::List => bus.list(node, disk, path, now).map(FileResult::Names),
+        // Whoever holds the disk is alone with its files.
+        FileOperation::Lock | FileOperation::Unlock => {
+            BusAnswer { at: now, result: Ok(FileResult::Done) }
+        }
+    }
+}
+
+fn scsi_result(result: Result<(), ScsiError>) -> ScsiResult {
+    match result {
+        Ok(()) => ScsiResult::Done,
+        Err(ScsiError::Conflict) => ScsiResult::Conflict,
+        Err(ScsiError::NoSuchDisk) => ScsiResult::Missing,
+        Err(ScsiError::BusDown | ScsiError::Failed | ScsiError::NodeDown) => ScsiResult::Failed,
+    }
+}
+
+fn mount_result(why: MountError) -> ScsiResult {
+    match why {
+        MountError::Already => ScsiResult::Done,
+        MountError::Scsi(why) => scsi_result(Err(why)),
+        MountError::NotReserved => ScsiResult::Conflict,
+        MountError::CheckFailed(_) => ScsiResult::Corrupt,
+        // Without a file system nothing is damaged: there is nothing to mount (event 1035, not 1066).
+        MountError::NotFormatted | MountError::GivenUp | MountError::NotYet => ScsiResult::Failed,
+    }
+}

@@ -1,0 +1,391 @@
+//! What must never happen in a cluster, looked at while it runs. A breach fails the run, unless the
+//! scenario expects it by the name of the documented fault that explains it.
+//!
+//! The rules stand in [`rule`].
+//!
+//! A node that stands still (paused, or its service hung) is not up; neither is one that goes on after it,
+//! until it has had the time to find out whether the others went on without it. And a node that the others
+//! have put out of the membership cannot know it before its own regroup and arbitration have ended: for so
+//! long nothing but the reservations of its disks keeps it from what it owned, which `one-writer` judges.
+//! What it still runs after that time is a breach.
+
+use super::look::{BrokenRule, ClusterLook, Scene, learns};
+use super::oracles::Oracles;
+use super::words::overwrites;
+use crate::model::measures::rule;
+use crate::model::news::ClusterNews;
+use crate::model::plan::ClusterPlan;
+use crate::{ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId, Sighting};
+use std::collections::BTreeMap;
+use winstorm_base::SimTime;
+use winstorm_sim::What;
+use winstorm_sim::shared::Violation;
+
+/// Breaches kept; one tells as much as thousands.
+const BREACHES_MAX: usize = 1000;
+/// Global updates whose digests are kept: far more than ever are under way at once.
+const UPDATES_MAX: usize = 4096;
+
+/// The invariants of one cluster.
+#[derive(Debug, Default)]
+pub(super) struct Invariants {
+    pub breaches: Vec<BrokenRule>,
+    updates: BTreeMap<u64, u64>,
+    last_applied: BTreeMap<NodeId, u64>,
+    /// The changes that were confirmed while some node was down, so that they are in the quorum log. While
+    /// all are up nothing is logged: what is lost when all of them lose power at once is documented for every
+    /// version (Q216064, Q217147).
+    committed: BTreeMap<u64, u64>,
+    /// What a node that forms has found in the log: the number of its checkpoint, and the changes after it.
+    replayed: BTreeMap<NodeId, (u64, BTreeMap<u64, u64>)>,
+    members: BTreeMap<NodeId, NodeSet>,
+    /// Whether a node was down when an update was applied first.
+    logged: BTreeMap<u64, bool>,
+    /// Until when a node that was put out of the membership has to give up a group: the group, the node that
+    /// owns it now, the one that did.
+    to_give_up: Vec<(SimTime, GroupId, NodeId, NodeId)>,
+    /// Who holds the quorum disk, as they see it. A data disk can be lost to a node that has decided by one
+    /// that has not yet: its reservation keeps that one from writing, which `one-writer` judges.
+    holders: NodeSet,
+    /// Bus resets since a node has begun to challenge. Its own is one; another one may have broken the
+    /// reservation of a holder that lives, and cannot know it yet.
+    resets: BTreeMap<NodeId, u32>,
+    /// Until when a holder may not know that a bus reset has broken its reservation, by who reset it if that
+    /// was no fault: it learns that when it next would renew. Whoever takes the disk without a challenge,
+    /// because it was named to, gets it.
+    unaware_until: BTreeMap<Option<NodeId>, SimTime>,
+    /// Nodes that may not know that they are members no more, and gave a confirmed number to another change:
+    /// when they are looked at.
+    reused: Vec<(SimTime, NodeId, u64)>,
+    /// Nodes that have formed or joined since their service was started.
+    in_cluster: NodeSet,
+    /// Somebody has challenged for the quorum or defended it since all nodes were in one membership: what
+    /// unsafe arbitration does can come only after that.
+    disputed: bool,
+    watchers: BTreeMap<(ResourceId, u32), NodeSet>,
+    oracles: Oracles,
+}
+
+impl Invariants {
+    /// Takes one happening of a node of this cluster.
+    pub fn take(
+        &mut self,
+        at: SimTime,
+        what: What,
+        node: NodeId,
+        plan: &ClusterPlan,
+        look: &dyn ClusterLook,
+    ) {
+        let scene = &mut Scene { at, node, plan, look, found: Vec::new() };
+        let profile = scene.profile();
+        if !self.to_give_up.is_empty() {
+            self.given_up_in_time(scene);
+        }
+        self.oracles.overdue(scene);
+        match (what, what.news()) {
+            (_, Some(&ClusterNews::ResourceRuns { resource, runs: true })) => {
+                self.one_owner(scene, resource);
+                self.oracles.runs(scene, resource);
+            }
+            (What::Violated(Violation::TwoWriters { disk, nodes }), _) => {
+                // Two that have mounted one disk go on writing after they are members of one another again.
+                let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
+                let [last, writer] = nodes.map(|node| look.node(NodeId(node.0 + 1)));
+                scene.broken(
+                    rule::ONE_WRITER,
+                    quirk,
+                    format!("{writer} {}", overwrites(disk, last)),
+                );
+            }
+            (_, Some(&ClusterNews::Down(why))) => self.down(scene, why),
+            (What::BusReset { is_fault, .. }, _) => {
+                let by = (!is_fault).then_some(node);
+                self.unaware_until.insert(by, at + profile.reservation_renewal);
+                self.resets.values_mut().for_each(|resets| *resets += 1);
+            }
+            (What::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
+            (_, Some(&ClusterNews::Key { key, event, digest })) => {
+                self.oracles.key(scene, key, event, digest);
+            }
+            (_, Some(&ClusterNews::Observed(observation))) => {
+                self.observed(scene, observation);
+                self.oracles.observed(scene, observation);
+            }
+            _ => {}
+        }
+        if !self.reused.is_empty() {
+            self.gone_on_without(scene);
+        }
+        self.breaches.append(&mut scene.found);
+        self.breaches.truncate(BREACHES_MAX);
+    }
+
+    /// The article that explains a breach by unsafe arbitration, if the version has it, and there was one.
+    fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
+        let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
+        is_unsafe.then_some("Q289863")
+    }
+
+    /// A node has another membership. If all have the same one, and all are in it, no dispute is left.
+    fn settle(&mut self, plan: &ClusterPlan) {
+        let all: NodeSet = plan.config.node_ids().collect();
+        self.disputed &=
+            self.in_cluster != all || !all.iter().all(|node| self.members.get(&node) == Some(&all));
+    }
+
+    fn down(&mut self, scene: &mut Scene, why: Option<HaltReason>) {
+        let node = scene.node;
+        if why == Some(HaltReason::UpdateFailed) {
+            scene.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
+        }
+        self.last_applied.remove(&node);
+        self.replayed.remove(&node);
+        self.holders.remove(node);
+        self.in_cluster.remove(node);
+        self.resets.remove(&node);
+        self.reused.retain(|(_, of, _)| *of != node);
+        self.watchers.values_mut().for_each(|nodes| nodes.remove(node));
+        self.oracles.down(node);
+    }
+
+    fn one_owner(&mut self, scene: &mut Scene, resource: ResourceId) {
+        let Scene { at, node, plan, look, .. } = *scene;
+        let Some((group, mine)) = look.running(node, resource) else { return };
+        if !look.is_up(node, at) {
+            return;
+        }
+        for other in plan.config.node_ids().filter(|&other| other != node) {
+            let Some(r) = look.runs_of(other, group) else { continue };
+            if !look.is_up(other, at) {
+                self.to_give_up.push((at + learns(&plan.config.profile), group, node, other));
+                continue;
+            }
+            // Which of the two was put out: the other, or this one, which starts again what it still has.
+            let knows = |a, b| self.members.get(&a).is_some_and(|members| members.contains(b));
+            let expelled = match (knows(node, other), knows(other, node)) {
+                (false, _) => Some((node, other)),
+                (true, false) => Some((other, node)),
+                (true, true) => None,
+            };
+            if let Some((owner, expelled)) = expelled {
+                self.to_give_up.push((at + learns(&plan.config.profile), group, owner, expelled));
+                continue;
+            }
+            let its = look.running(other, r).map_or(String::new(), |(_, name)| name);
+            let deed = format!("starts {mine} while {} runs {its}", look.node(other));
+            return scene.blame(rule::ONE_OWNER, self.dispute(&plan.config.profile), &deed);
+        }
+    }
+
+    fn one_watcher(&mut self, scene: &mut Scene, of: (ResourceId, u32), watched: bool) {
+        let Scene { at, node, look, .. } = *scene;
+        let nodes = self.watchers.entry(of).or_default();
+        nodes.remove(node);
+        if !watched {
+            return;
+        }
+        let members = self.members.get(&node).copied().unwrap_or_default();
+        let other = nodes.iter().find(|&other| members.contains(other) && look.is_up(other, at));
+        nodes.insert(node);
+        if let Some(other) = other.filter(|_| look.is_up(node, at)) {
+            let (a, b, resource) = (look.node(other), look.node(node), look.resource(node, of.0));
+            let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
+            scene.broken(rule::ONE_WATCHER, self.dispute(scene.profile()), detail);
+        }
+    }
+
+    /// Looks at nodes whose time to give up a group is over.
+    fn given_up_in_time(&mut self, scene: &mut Scene) {
+        let Scene { at, plan, look, .. } = *scene;
+        let due = self.to_give_up.partition_point(|(until, ..)| *until < at);
+        for (until, group, owner, other) in self.to_give_up.drain(..due).collect::<Vec<_>>() {
+            let runs = |node| look.runs_of(node, group);
+            let (Some(_), Some(r)) = (runs(owner), runs(other)) else { continue };
+            if !look.is_up(owner, at) || !look.is_up(other, at) {
+                // It sleeps, or has not been awake for long enough to know.
+                self.to_give_up.push((at + learns(&plan.config.profile), group, owner, other));
+            } else {
+                let name = look.running(other, r).map_or(String::new(), |(_, name)| name);
+                let [other, owner] = [other, owner].map(|node| look.node(node));
+                let detail = format!("{other} still runs {name}, which {owner} owns");
+                let quirk = self.dispute(&plan.config.profile);
+                scene.found.push(BrokenRule { at: until, name: rule::ONE_OWNER, quirk, detail });
+            }
+        }
+    }
+
+    /// Nodes that gave a confirmed number to another change, and are members still when they must know.
+    fn gone_on_without(&mut self, scene: &mut Scene) {
+        let Scene { at, plan, look, .. } = *scene;
+        let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();
+        for (_, node, sequence) in due {
+            if !look.is_up(node, at) {
+                self.reused.push((at + learns(&plan.config.profile), node, sequence));
+                continue;
+            }
+            let who = look.node(node);
+            let said = format!("{who} goes on without update {sequence}, which was confirmed");
+            let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
+            let quirk = unlogged.or(self.dispute(&plan.config.profile));
+            scene.broken(rule::NOTHING_COMMITTED_LOST, quirk, said);
+        }
+    }
+
+    fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
+        let Scene { at, node, plan, look, .. } = *scene;
+        let profile = &plan.config.profile;
+        match observation {
+            Sighting::Applied { sequence, digest } => self.applied(scene, sequence, digest),
+            Sighting::CheckpointWatched { resource, number, watched } => {
+                self.one_watcher(scene, (resource, number), watched);
+            }
+            Sighting::Members(members) => {
+                self.members.insert(node, members);
+                self.settle(plan);
+            }
+            Sighting::Committed { sequence, digest }
+                if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
+            {
+                self.committed.insert(sequence, digest);
+                while self.committed.len() > UPDATES_MAX {
+                    self.committed.pop_first();
+                }
+            }
+            Sighting::ReplayBegan { sequence } => {
+                self.replayed.insert(node, (sequence, BTreeMap::new()));
+            }
+            Sighting::Replayed { sequence, digest } => {
+                if let Some((_, changes)) = self.replayed.get_mut(&node) {
+                    changes.insert(sequence, digest);
+                }
+            }
+            Sighting::Formed => {
+                self.in_cluster.insert(node);
+                self.formed(scene);
+                self.settle(plan);
+            }
+            Sighting::Joined => {
+                self.in_cluster.insert(node);
+                self.settle(plan);
+            }
+            Sighting::ArbitrationBegan { challenge } => {
+                self.disputed = true;
+                if challenge {
+                    self.resets.insert(node, 0);
+                }
+            }
+            Sighting::ArbitrationEnded { won: false } => {
+                self.resets.remove(&node);
+            }
+            Sighting::DiskHeld { disk, held } if plan.config.quorum_disk() == Some(disk) => {
+                self.holders.remove(node);
+                if held {
+                    let disturbed = match self.resets.remove(&node) {
+                        Some(resets) => resets > 1,
+                        None => {
+                            let mut others =
+                                self.unaware_until.iter().filter(|(by, _)| **by != Some(node));
+                            others.any(|(_, until)| at < *until)
+                        }
+                    };
+                    let mut others = self.holders.iter().filter(|_| !disturbed);
+                    let other = others.find(|&other| look.is_up(other, at));
+                    self.holders.insert(node);
+                    if let Some(other) = other {
+                        let deed =
+                            format!("takes the quorum disk while {} holds it", look.node(other));
+                        // A node of NT 4.0 that starts does not wait for a defender.
+                        let boots =
+                            !self.in_cluster.contains(node) && profile.booting_node_takes_quorum;
+                        let quirk = boots.then_some("Q248663").or(self.dispute(profile));
+                        scene.blame(rule::ONE_HOLDER, quirk, &deed);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn applied(&mut self, scene: &mut Scene, sequence: u64, digest: u64) {
+        let Scene { at, node, plan, look, .. } = *scene;
+        let last = self.last_applied.insert(node, sequence);
+        if let Some(last) = last.filter(|last| sequence != last + 1) {
+            let deed = format!("applied update {sequence} after update {last}");
+            scene.blame(rule::UPDATE_ORDER, None, &deed);
+        }
+        // A number that nobody who is left has applied is given out again; and what a node applies that
+        // cannot know yet that it is no member any more, nobody else will.
+        let members = self.members.get(&node).copied().unwrap_or_default();
+        let has = |(other, last): (&NodeId, &u64)| {
+            *other != node && members.contains(*other) && *last >= sequence
+        };
+        let is_new = !self.last_applied.iter().any(has);
+        if is_new {
+            if self.committed.get(&sequence).is_some_and(|other| *other != digest) {
+                let known = look.is_up(node, at);
+                let wait = learns(&plan.config.profile) * u64::from(!known);
+                self.reused.push((at + wait, node, sequence));
+            }
+            self.updates.insert(sequence, digest);
+            self.logged.insert(sequence, members.len() < plan.config.nodes.len());
+        }
+        let first = *self.updates.entry(sequence).or_insert(digest);
+        if first != digest && look.is_up(node, at) {
+            let deed = format!("applied another change as update {sequence} than the others");
+            scene.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &deed);
+        }
+        while self.updates.len() > UPDATES_MAX {
+            self.updates.pop_first();
+            self.logged.pop_first();
+        }
+    }
+
+    /// A node has formed a cluster: what was confirmed is in what it begins with.
+    fn formed(&mut self, scene: &mut Scene) {
+        let Scene { node, plan, look, .. } = *scene;
+        let profile = &plan.config.profile;
+        // Nobody wrote a log.
+        let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
+        // One that has slept since may stop in the same moment.
+        let Some(has) = look.sequence(node) else { return };
+        let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
+        if newest > has {
+            let deed = format!(
+                "forms the cluster with its database as of update {has}, but update {newest} was confirmed"
+            );
+            let rebuilt = profile.bad_log == crate::BadLog::Rebuild;
+            let quirk = unlogged.or(rebuilt.then_some("Q217147"));
+            scene.blame(rule::NOTHING_COMMITTED_LOST, quirk, &deed);
+        } else if let Some((from, changes)) = self.replayed.remove(&node) {
+            let is_lost = |(sequence, digest): &(&u64, &u64)| changes.get(sequence) != Some(digest);
+            let lost = self.committed.range(from + 1..).find(is_lost);
+            if let Some((&sequence, _)) = lost {
+                let instead = match changes.contains_key(&sequence) {
+                    true => ": its log has another change under that number",
+                    false => "",
+                };
+                let deed = format!(
+                    "forms the cluster without update {sequence}, which was confirmed{instead}"
+                );
+                // What does not fit into a full log is dropped (Q225081).
+                let dropped = profile.full_log_drops_change.then_some("Q225081");
+                scene.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &deed);
+            }
+        }
+        // Whoever forms counts on from what it has.
+        self.updates.retain(|&sequence, _| sequence <= has);
+        self.committed.retain(|&sequence, _| sequence <= has);
+    }
+
+    /// Looks at what is left when the run ends.
+    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterLook) {
+        let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
+        if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
+            Oracles::end(at, holder, look, &mut self.breaches);
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "invariants_tests.rs"]
+mod tests;

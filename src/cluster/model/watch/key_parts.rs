@@ -1,0 +1,136 @@
+//! Parts of a registry key, what is in them, and in which of them a key differs from what it was.
+
+use winstorm_registry::{KeyPath, RegKey, Security, Value};
+use winstorm_scenario::data_of;
+
+/// Data of a value are shown up to this many characters.
+const DATA_MAX: usize = 60;
+
+/// A part of a key, seen from the key that has the checkpoint.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct PartPlace {
+    pub(super) key: KeyPath,
+    pub(super) part: KeyPart,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum KeyPart {
+    /// The key itself: whether it is there.
+    Key,
+    Rights,
+    Value(String),
+}
+
+/// What is, or was, there.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum PartContent {
+    Nothing,
+    Key,
+    Rights(Option<Security>),
+    Value(Value),
+}
+
+impl PartPlace {
+    /// Its name below a key with a checkpoint.
+    pub(super) fn name(&self) -> String {
+        let key = self.key.as_str();
+        match &self.part {
+            KeyPart::Key if key.is_empty() => "the key".to_string(),
+            KeyPart::Key => key.to_string(),
+            KeyPart::Rights if key.is_empty() => "its rights".to_string(),
+            KeyPart::Rights => format!("the rights on {key}"),
+            KeyPart::Value(name) => {
+                let name = if name.is_empty() { "the default value" } else { name };
+                if key.is_empty() { name.to_string() } else { format!("{key}\\{name}") }
+            }
+        }
+    }
+
+    pub(super) fn is_key_itself(&self) -> bool {
+        self.part == KeyPart::Key && self.key.as_str().is_empty()
+    }
+
+    /// Where it is, `key` being the one with the checkpoint.
+    pub(super) fn full_name(&self, key: &KeyPath) -> String {
+        match &self.part {
+            KeyPart::Value(_) => format!("{} in {key}", self.name()),
+            _ => {
+                let below = self.key.as_str();
+                let below = if below.is_empty() { String::new() } else { format!("\\{below}") };
+                let whose = if self.part == KeyPart::Key { "" } else { "the rights on " };
+                format!("{whose}{key}{below}")
+            }
+        }
+    }
+
+    pub(super) fn text(&self, is: &PartContent) -> String {
+        match is {
+            PartContent::Value(value) => format!("{} = {}", self.name(), shown(value)),
+            PartContent::Nothing if self.is_key_itself() => "its deletion".to_string(),
+            PartContent::Nothing => format!("{} deleted", self.name()),
+            PartContent::Key if self.is_key_itself() => "the key is new".to_string(),
+            PartContent::Key => format!("{} made", self.name()),
+            PartContent::Rights(_) => format!("{} changed", self.name()),
+        }
+    }
+}
+
+/// Data as a message shows them.
+pub(super) fn shown(value: &Value) -> String {
+    let text = data_of(value);
+    match text.char_indices().nth(DATA_MAX) {
+        Some((end, _)) => format!("{}..", &text[..end]),
+        None => text,
+    }
+}
+
+pub(super) fn content_at(key: Option<&RegKey>, place: &PartPlace) -> PartContent {
+    let Some(key) = key.and_then(|key| key.descend(&place.key)) else {
+        return PartContent::Nothing;
+    };
+    match &place.part {
+        KeyPart::Key => PartContent::Key,
+        KeyPart::Rights => PartContent::Rights(key.security().cloned()),
+        KeyPart::Value(name) => {
+            key.value(name).map_or(PartContent::Nothing, |value| PartContent::Value(value.clone()))
+        }
+    }
+}
+
+/// The parts in which a key differs from what it was, with what they are now. A key that is gone is one
+/// difference, whatever was in it.
+pub(super) fn differences(
+    old: Option<&RegKey>,
+    new: Option<&RegKey>,
+    below: &KeyPath,
+    out: &mut Vec<(PartPlace, PartContent)>,
+) {
+    let mut add = |part, content| out.push((PartPlace { key: below.clone(), part }, content));
+    let Some(new) = new else {
+        if old.is_some() {
+            add(KeyPart::Key, PartContent::Nothing);
+        }
+        return;
+    };
+    if old.is_none() {
+        add(KeyPart::Key, PartContent::Key);
+    }
+    let nothing = RegKey::default();
+    let old = old.unwrap_or(&nothing);
+    if old.security() != new.security() {
+        add(KeyPart::Rights, PartContent::Rights(new.security().cloned()));
+    }
+    for (name, value) in new.values().filter(|(name, value)| old.value(name) != Some(*value)) {
+        add(KeyPart::Value(name.to_string()), PartContent::Value(value.clone()));
+    }
+    for (name, _) in old.values().filter(|(name, _)| new.value(name).is_none()) {
+        add(KeyPart::Value(name.to_string()), PartContent::Nothing);
+    }
+    let gone = old.keys().filter(|(name, _)| new.key(name).is_none());
+    for (name, _) in new.keys().chain(gone) {
+        // A name that is in a tree makes a path that a tree takes.
+        if let Ok(key) = below.join(name) {
+            differences(old.key(name), new.key(name), &key, out);
+        }
+    }
+}

@@ -1,0 +1,474 @@
+//! What becomes of registry keys with a checkpoint: who changed which value when, what a checkpoint saved and
+//! restored, and what was lost by it. Failures, the timeline and the measures of losses all speak from here.
+//!
+//! A change is lost when a node goes on with a content that does not have it:
+//!
+//! - a key is restored where it was edited while nobody watched it (Q174070: while its resource was offline,
+//!   or on a node that does not own it), or where a failed service wrote it and no save followed;
+//! - a node takes a resource over, and the checkpoint does not have what was changed last on the node that
+//!   owned it: that one has crashed, or the change was made there while the resource was offline.
+//!
+//! What is set back by hand, or is in the restored content all the same, is not lost; neither is what was
+//! edited while the key was on no list. Of a value that was written many times each lost write counts.
+
+use super::look::{ClusterLook, Outside};
+use crate::model::measures::OfCluster;
+use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::{ClusterConfig, Database, NodeId, ResourceId, SaveCause, Sighting};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::SimTime;
+use winstorm_registry::{KeyPath, RegKey};
+use winstorm_sim::What;
+
+use super::key_parts::{KeyPart, PartContent, PartPlace, content_at, differences, shown};
+use crate::model::now::{name_of, owner_of};
+
+/// Unsaved changes of one key on one node that are remembered one by one. Of more, the last two writes of a
+/// value become one entry that counts both.
+const CHANGES_MAX: usize = 16_384;
+/// Saves of a key that keeps changing are shown one by one up to this many, then only counted.
+const SHOWN_MAX: u32 = 5;
+/// Values that a line about a save names.
+const NAMED_MAX: usize = 3;
+
+/// A checkpoint: its resource, and its number there.
+type Id = (ResourceId, u32);
+
+/// A part of a key has another content since then.
+#[derive(Clone, Debug)]
+struct PartChange {
+    place: PartPlace,
+    /// The first and the last write that this stands for, and how many they were.
+    from: SimTime,
+    at: SimTime,
+    count: u64,
+    after: PartContent,
+    /// The checkpoints whose resource the node owned: who takes that over goes on from what was saved of
+    /// them.
+    owned: Vec<Id>,
+    saved: bool,
+}
+
+/// A key as one node has it.
+#[derive(Debug, Default)]
+struct Copy {
+    content: Option<RegKey>,
+    /// What was changed since it was restored. Of what is saved, the last change of each part is enough.
+    changes: Vec<PartChange>,
+}
+
+/// Changes of one part of a key that are lost.
+#[derive(Clone, Debug)]
+pub struct Loss {
+    /// When.
+    pub at: SimTime,
+    /// The resource whose checkpoint it is.
+    pub resource: ResourceId,
+    /// How many writes.
+    pub count: u64,
+    /// The first and the last of them.
+    changed: (SimTime, SimTime),
+    /// On which node.
+    node: String,
+    key: KeyPath,
+    place: PartPlace,
+    was: PartContent,
+    /// What there is instead.
+    is: PartContent,
+    /// When the checkpoint was saved last.
+    saved: Option<SimTime>,
+}
+
+/// The checkpointed keys of one cluster.
+#[derive(Debug, Default)]
+pub(super) struct Keys {
+    listed: BTreeMap<Id, KeyPath>,
+    /// The last update of the database whose lists these are.
+    sequence: u64,
+    copies: BTreeMap<(NodeId, KeyPath), Copy>,
+    watched: BTreeSet<(NodeId, Id)>,
+    /// When a node last read a key for a save, by its number.
+    read: BTreeMap<(NodeId, u64), SimTime>,
+    /// Files being written: when what they get was read, and why.
+    saving: BTreeMap<(NodeId, Id), (SimTime, SaveCause)>,
+    saved: BTreeMap<Id, SimTime>,
+    /// Saves of a changing key since its last other line in the timeline.
+    saves: BTreeMap<Id, u32>,
+    /// Nodes whose registry has changed in this moment.
+    touched: BTreeSet<NodeId>,
+    pub losses: Vec<Loss>,
+    /// What each restored checkpoint has lost, until that is told.
+    pub untold: Vec<OfCluster>,
+    /// Lines for the timeline, until they are told.
+    pub notes: Vec<String>,
+}
+
+impl Keys {
+    /// Those of a cluster as it is set up.
+    pub fn new(config: &ClusterConfig) -> Keys {
+        Keys { listed: listed(&Database::initial(config)), ..Keys::default() }
+    }
+
+    /// Takes a happening of a node.
+    pub fn happened(&mut self, node: NodeId, what: What, now: &Outside) {
+        match (what, what.news()) {
+            (What::Up, _) => self.read_anew(node, &KeyPath::root(), now),
+            (What::Down(_), _) | (_, Some(&ClusterNews::Down(_))) => {
+                self.watched.retain(|(of, _)| *of != node);
+                self.saving.retain(|(of, _), _| *of != node);
+            }
+            (What::Registry, _) => drop(self.touched.insert(node)),
+            (_, Some(&ClusterNews::Key { key, event, .. })) => self.key(node, key, event, now),
+            (_, Some(&ClusterNews::Observed(observation))) => self.observed(node, observation, now),
+            _ => {}
+        }
+    }
+
+    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &Outside) {
+        if event == KeyEvent::Saved {
+            // Also of a key that is on no list yet: a new checkpoint is read before it is listed.
+            self.read.insert((node, number), now.at);
+        }
+        let mut listed = self.listed.iter().filter(|(_, key)| key_number(key) == number);
+        let Some((&id, key)) = listed.next() else { return };
+        let key = key.clone();
+        match event {
+            KeyEvent::Saved => {
+                if now.service(node).is_none() {
+                    // By the administrator who has set the cluster up.
+                    self.saved.insert(id, now.at);
+                    self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
+                }
+            }
+            KeyEvent::NotSaved => {
+                let there = content(node, &key, now).is_some();
+                let why = match there {
+                    true => "the cluster service has no right to it",
+                    false => "it is not there",
+                };
+                self.notes
+                    .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
+            }
+            KeyEvent::Restored | KeyEvent::Spoilt => self.read_anew(node, &key, now),
+            KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched | KeyEvent::Unwatched => {
+            }
+        }
+    }
+
+    fn observed(&mut self, node: NodeId, observation: Sighting, now: &Outside) {
+        match observation {
+            Sighting::Reloaded => self.reloaded(node, now),
+            Sighting::CheckpointWatched { resource, number, watched } => {
+                let of = (node, (resource, number));
+                match watched {
+                    true => self.watched.insert(of),
+                    false => self.watched.remove(&of),
+                };
+            }
+            Sighting::CheckpointSaving { resource, number, cause, .. } => {
+                let id = (resource, number);
+                let Some(key) = self.listed.get(&id) else { return };
+                let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
+                self.saving.insert((node, id), (read, cause));
+            }
+            Sighting::CheckpointSaved { resource, number, .. } => {
+                let id = (resource, number);
+                let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
+                let name = name_of(resource, now.site, now.world);
+                let note = self.saved(node, id, (read, cause), &name);
+                self.notes.extend(note);
+                self.goes_on(node, id, false, now);
+            }
+            Sighting::CheckpointRestored { resource, number, digest } => {
+                let id = (resource, number);
+                let Some(key) = self.listed.get(&id).cloned() else { return };
+                let name = name_of(resource, now.site, now.world);
+                let before = self.not_shown(id);
+                self.notes.push(match (digest, self.saved.get(&id)) {
+                    (None, _) => format!(
+                        "cannot restore {key} for {name} (event 1024): the key stays as it is here"
+                    ),
+                    (_, None) => format!("restores {key} before {name} goes online{before}"),
+                    (_, Some(saved)) => format!(
+                        "restores {key} before {name} goes online, as saved at {saved}{before}"
+                    ),
+                });
+                if digest.is_some() {
+                    self.goes_on(node, id, true, now);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The lists of the database may be others: what was edited while a key was on none is nobody's loss.
+    fn reloaded(&mut self, node: NodeId, now: &Outside) {
+        let Some(service) = now.service(node) else { return };
+        let database = service.database();
+        if self.sequence == database.sequence && self.sequence != 0 {
+            return;
+        }
+        self.sequence = database.sequence;
+        let listed = listed(database);
+        let stays = |id: &Id| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
+        self.saved.retain(|id, _| stays(id));
+        self.saves.retain(|id, _| stays(id));
+        self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
+        self.copies.retain(|(_, key), _| listed.values().any(|listed| listed == key));
+        self.listed = listed;
+        for node in now.plan.config.node_ids() {
+            for key in self.keys() {
+                let has = || content(node, &key, now).cloned();
+                self.copies
+                    .entry((node, key.clone()))
+                    .or_insert_with(|| Copy { content: has(), changes: Vec::new() });
+            }
+        }
+    }
+
+    /// The keys with a checkpoint, each once.
+    fn keys(&self) -> Vec<KeyPath> {
+        let mut keys = Vec::from_iter(self.listed.values().cloned());
+        keys.sort();
+        keys.dedup();
+        keys
+    }
+
+    /// Takes what a node has at and below a key, or around it, for what it begins with: nobody edited it.
+    fn read_anew(&mut self, node: NodeId, at: &KeyPath, now: &Outside) {
+        for key in self.keys() {
+            if key.is_within(at) || at.is_within(&key) {
+                let has = content(node, &key, now).cloned();
+                self.copies.entry((node, key)).or_default().content = has;
+            }
+        }
+    }
+
+    /// The moment is over: looks at what was changed in registries.
+    pub fn look(&mut self, now: &Outside) {
+        for node in std::mem::take(&mut self.touched) {
+            for key in self.keys() {
+                let has = content(node, &key, now);
+                let copy = self.copies.entry((node, key.clone())).or_default();
+                if copy.content.as_ref() == has {
+                    continue;
+                }
+                let is_owned = |id: &Id| {
+                    self.watched.contains(&(node, *id))
+                        || owner_of(id.0, now.site, now.world) == Some(node)
+                };
+                let ids =
+                    self.listed.iter().filter(|(_, listed)| **listed == key).map(|(id, _)| *id);
+                let owned: Vec<Id> = ids.filter(is_owned).collect();
+                let mut found = Vec::new();
+                differences(copy.content.as_ref(), has, &KeyPath::root(), &mut found);
+                let mut found = found.into_iter().peekable();
+                while let Some((place, after)) = found.next() {
+                    let filled =
+                        found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
+                    copy.changed(now.at, place, after, &owned, filled);
+                }
+                copy.content = has.cloned();
+            }
+        }
+    }
+
+    /// A save has ended: what was read for it is safe. What the timeline says of it.
+    fn saved(
+        &mut self,
+        node: NodeId,
+        id: Id,
+        (read, cause): (SimTime, SaveCause),
+        resource: &str,
+    ) -> Option<String> {
+        let key = self.listed.get(&id)?.clone();
+        self.saved.insert(id, read);
+        let news = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
+        let why = match cause {
+            SaveCause::Added => format!("it is new on the list of {resource}"),
+            SaveCause::Changed => format!("it has changed while {resource} is online"),
+            SaveCause::Offline => format!("{resource} goes offline"),
+            SaveCause::Recovered => "every checkpoint is made anew".to_string(),
+        };
+        let saves = self.saves.entry(id).or_default();
+        if cause == SaveCause::Changed {
+            *saves += 1;
+            if *saves > SHOWN_MAX {
+                return None;
+            }
+        }
+        let before = if cause == SaveCause::Changed { String::new() } else { self.not_shown(id) };
+        let news = news.filter(|news| !news.is_empty());
+        let news = news.map_or(String::new(), |news| format!(" ({news})"));
+        Some(format!("saves {key}: {why}{news}{before}"))
+    }
+
+    /// How often a key was saved without a line in the timeline.
+    fn not_shown(&mut self, id: Id) -> String {
+        match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
+            0 => String::new(),
+            1 => "; one earlier save is not shown".to_string(),
+            times => format!("; {times} earlier saves are not shown"),
+        }
+    }
+
+    /// A node goes on with the content it has of a checkpointed key: it was restored there, or the node has
+    /// saved its own. What others had changed for this checkpoint before they gave it up is gone if it is not
+    /// in it; after a restore, so is what was changed there.
+    fn goes_on(&mut self, node: NodeId, id: Id, restored: bool, now: &Outside) {
+        let Some(key) = self.listed.get(&id).cloned() else { return };
+        let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
+        let content = copy.content.take();
+        let known = self.losses.len();
+        for ((on, _), copy) in self.copies.iter_mut().filter(|((_, of), _)| *of == key) {
+            let (here, gave_up) = (*on == node, !self.watched.contains(&(*on, id)));
+            let ends = |change: &mut PartChange| match here {
+                true => restored,
+                false => gave_up && change.owned.contains(&id),
+            };
+            let mut parts: BTreeMap<PartPlace, Vec<PartChange>> = BTreeMap::new();
+            for change in copy.changes.extract_if(.., ends) {
+                parts.entry(change.place.clone()).or_default().push(change);
+            }
+            for (place, line) in parts {
+                let is = content_at(content.as_ref(), &place);
+                let kept = line.iter().rposition(|change| change.after == is);
+                let lost = &line[kept.map_or(0, |kept| kept + 1)..];
+                let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
+                self.losses.push(Loss {
+                    at: now.at,
+                    resource: id.0,
+                    count: lost.iter().map(|change| change.count).sum(),
+                    changed: (first.from, last.at),
+                    node: now.node(*on).into(),
+                    key: key.clone(),
+                    place,
+                    was: last.after.clone(),
+                    is,
+                    saved: self.saved.get(&id).copied(),
+                });
+            }
+        }
+        if let Some(copy) = self.copies.get_mut(&(node, key)) {
+            copy.content = content;
+        }
+        let new = &self.losses[known..];
+        self.notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
+        let first = new.iter().map(|loss| loss.changed.0).min();
+        if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
+            let changes = new.iter().map(|loss| loss.count).sum();
+            self.untold.push(OfCluster::Lost { changes, span: last.since(first) });
+        }
+    }
+
+    /// The run is over: what nodes that gave a checkpoint up had changed since another took it.
+    pub fn end(&mut self, now: &Outside) {
+        for (node, id) in self.watched.clone() {
+            self.goes_on(node, id, false, now);
+        }
+    }
+}
+
+impl Copy {
+    /// Something has another content. `filled`: it is a key, and what is in it is told next.
+    fn changed(
+        &mut self,
+        at: SimTime,
+        place: PartPlace,
+        after: PartContent,
+        owned: &[Id],
+        filled: bool,
+    ) {
+        if place.part == KeyPart::Key {
+            // Who deletes a key deletes what was set in it; who makes it again takes that back.
+            let known = self.changes.len();
+            self.changes.retain(|change| match after {
+                PartContent::Nothing => !change.place.key.is_within(&place.key),
+                _ => change.place != place,
+            });
+            if after == PartContent::Key && (filled || self.changes.len() < known) {
+                return;
+            }
+        }
+        if self.changes.len() >= CHANGES_MAX
+            && let Some(last) = self.changes.iter_mut().rev().find(|c| !c.saved && c.place == place)
+        {
+            (last.at, last.after) = (at, after);
+            last.count += 1;
+            return;
+        }
+        let owned = owned.to_vec();
+        let change = PartChange { place, from: at, at, count: 1, after, owned, saved: false };
+        self.changes.push(change);
+    }
+
+    /// What was changed until then is saved; says what of it is new.
+    fn saved_until(&mut self, read: SimTime) -> String {
+        let (mut news, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut changes = std::mem::take(&mut self.changes);
+        changes.reverse();
+        changes.retain_mut(|change| {
+            if change.at > read {
+                return true;
+            }
+            let is_last = seen.insert(change.place.clone());
+            if is_last && !change.saved {
+                news.push(change.place.text(&change.after));
+            }
+            change.saved = true;
+            change.count = 1;
+            change.from = change.at;
+            is_last
+        });
+        changes.reverse();
+        self.changes = changes;
+        news.reverse();
+        let more = news.len().saturating_sub(NAMED_MAX);
+        news.truncate(NAMED_MAX);
+        match more {
+            0 => news.join(", "),
+            more => format!("{} and {more} more", news.join(", ")),
+        }
+    }
+}
+
+impl Loss {
+    /// Which changes, of what, when and where, and what there is instead.
+    pub fn text(&self) -> String {
+        let Loss { count, node, key, place, .. } = self;
+        let (first, last) = self.changed;
+        let name = place.full_name(key);
+        let what = match (count, &self.was) {
+            (1, PartContent::Value(_)) => {
+                format!("{} in {key}, changed on {node} at {last}", place.text(&self.was))
+            }
+            (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
+            (1, PartContent::Key) => format!("the new key {name}, made on {node} at {last}"),
+            (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
+            _ => format!(
+                "{count} changes of {name} on {node} from {first} to {last}, the last: {}",
+                place.text(&self.was)
+            ),
+        };
+        let is = match &self.is {
+            PartContent::Value(value) => format!("it is {}", shown(value)),
+            PartContent::Nothing => "it is not there".to_string(),
+            PartContent::Key => "it is there".to_string(),
+            PartContent::Rights(_) => "they are others".to_string(),
+        };
+        match self.saved {
+            Some(saved) => format!("{what}; {is}, as saved at {saved}"),
+            None => format!("{what}; {is}"),
+        }
+    }
+}
+
+/// A key in a node's registry now.
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a RegKey> {
+    now.registry(node)?.key(key)
+}
+
+fn listed(database: &Database) -> BTreeMap<Id, KeyPath> {
+    let all = database.all_checkpoints().into_iter();
+    all.map(|(resource, number, key)| ((resource, number), key)).collect()
+}

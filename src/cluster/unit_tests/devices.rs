@@ -1,0 +1,251 @@
+//! What the nodes on the bench have instead of hardware: a bus with disks, files that can be torn, full or
+//! damaged, and a registry. Nodes are counted from 0.
+
+use crate::*;
+use std::collections::BTreeMap;
+use winstorm_registry::{Caller, Checks, KeyPath, Registry, Restore, Value, WatchFilter, WatchId};
+
+pub const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
+
+/// What a power cut leaves of the write it hits.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Tear {
+    Nothing,
+    Half,
+    Whole,
+}
+
+/// The shared bus, and the files of the quorum disk and of every node.
+#[derive(Default)]
+pub struct Storage {
+    pub reserved: BTreeMap<u16, usize>,
+    pub mounted: BTreeMap<u16, usize>,
+    /// Resets so far, and for each node how many of them it has caused or knows.
+    resets: BTreeMap<usize, usize>,
+    pub reset_log: Vec<usize>,
+    pub files: BTreeMap<String, Vec<u8>>,
+    /// Writes until power fails, and what is left of the last.
+    pub cut: Option<(u32, Tear)>,
+    pub writes: u32,
+    /// Bytes the quorum disk holds.
+    pub capacity: Option<usize>,
+    pub broken: bool,
+    /// Hosts whose shares nobody reaches.
+    pub unreachable: Vec<usize>,
+    /// Files that a node has opened for itself alone.
+    locks: BTreeMap<String, usize>,
+}
+
+impl Storage {
+    /// Power fails on a node: its reservations stand.
+    pub fn node_gone(&mut self, node: usize) {
+        self.mounted.retain(|_, owner| *owner != node);
+        self.locks.retain(|_, by| *by != node);
+    }
+
+    pub fn command(
+        &mut self,
+        node: usize,
+        DiskId(disk): DiskId,
+        command: ScsiCommand,
+    ) -> ScsiResult {
+        use ScsiCommand::*;
+        let other = self.reserved.get(&disk).is_some_and(|holder| *holder != node);
+        let resets = self.reset_log.len();
+        match command {
+            _ if self.broken => return ScsiResult::Failed,
+            Reserve | ReserveUndisturbed | Mount { .. } | Test if other => {
+                return ScsiResult::Conflict;
+            }
+            // This node is told once of resets since its own.
+            ReserveUndisturbed if self.resets.insert(node, resets).unwrap_or(0) != resets => {
+                return ScsiResult::Disturbed;
+            }
+            Reserve | ReserveUndisturbed => _ = self.reserved.insert(disk, node),
+            ResetDisk => _ = self.reserved.remove(&disk),
+            Mount { .. } => _ = self.mounted.insert(disk, node),
+            Test => {}
+            Reset => {
+                self.reserved.clear();
+                self.reset_log.push(node);
+                self.resets.insert(node, resets + 1);
+            }
+            Release | Dismount => {
+                if command == Release && !other {
+                    self.reserved.remove(&disk);
+                }
+                self.mounted.retain(|d, n| (*d, *n) != (disk, node));
+            }
+        }
+        ScsiResult::Done
+    }
+
+    /// A node does something with a file.
+    pub fn operate(
+        &mut self,
+        node: usize,
+        place: FilePlace,
+        path: &str,
+        operation: &FileOperation,
+    ) -> FileResult {
+        match place {
+            FilePlace::Disk(disk) => {
+                // A reset leaves nobody's reservation: writes still reach the disk.
+                let fenced = self.reserved.get(&disk.0).is_some_and(|holder| *holder != node)
+                    || self.mounted.get(&disk.0) != Some(&node)
+                    || self.broken;
+                if fenced { FileResult::Failed } else { self.file("", path, operation) }
+            }
+            FilePlace::Replica(NodeId(there)) => match usize::from(there) - 1 {
+                there if there != node && self.unreachable.contains(&there) => FileResult::Failed,
+                there => self.replica(node, there, path, operation),
+            },
+            FilePlace::Own => self.file(&format!("{node}:"), path, operation),
+        }
+    }
+
+    fn replica(
+        &mut self,
+        node: usize,
+        there: usize,
+        path: &str,
+        operation: &FileOperation,
+    ) -> FileResult {
+        let prefix = format!("{there}:");
+        let lock = format!("{prefix}{path}");
+        match operation {
+            FileOperation::Lock => match *self.locks.entry(lock).or_insert(node) == node {
+                true => FileResult::Done,
+                false => FileResult::Failed,
+            },
+            FileOperation::Unlock => {
+                self.locks.retain(|name, by| *name != lock || *by != node);
+                FileResult::Done
+            }
+            operation => self.file(&prefix, path, operation),
+        }
+    }
+
+    fn file(&mut self, prefix: &str, path: &str, operation: &FileOperation) -> FileResult {
+        let path = format!("{prefix}{}", path.to_ascii_lowercase());
+        let (old, new) = match operation {
+            FileOperation::Read => return FileResult::Content(self.files.get(&path).cloned()),
+            FileOperation::List => {
+                let names = self.files.keys().filter(|name| name.starts_with(&path));
+                return FileResult::Names(
+                    names.map(|name| name[prefix.len()..].to_owned()).collect(),
+                );
+            }
+            FileOperation::Lock | FileOperation::Unlock => return FileResult::Done,
+            FileOperation::Delete => (self.files.get(&path).cloned(), None),
+            FileOperation::DeleteTree => {
+                self.files.retain(|name, _| !name.starts_with(&path));
+                return FileResult::Done;
+            }
+            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => {
+                (self.files.get(&path).cloned(), Some(bytes.to_vec()))
+            }
+            FileOperation::Append(bytes) => {
+                let old = self.files.get(&path).cloned();
+                let mut new = old.clone().unwrap_or_default();
+                new.extend_from_slice(bytes);
+                (old, Some(new))
+            }
+        };
+        let used: usize = self
+            .files
+            .iter()
+            .filter(|(name, _)| **name != path)
+            .map(|(_, bytes)| bytes.len())
+            .sum();
+        if new.as_ref().is_some_and(|new| self.capacity.is_some_and(|most| used + new.len() > most))
+        {
+            return FileResult::Full;
+        }
+        self.writes += 1;
+        let mut put = new;
+        if let Some((left, tear)) = &mut self.cut {
+            *left = left.saturating_sub(1);
+            if *left == 0 {
+                put = match (*tear, operation) {
+                    (Tear::Whole, _) => put,
+                    (Tear::Nothing, _) | (_, FileOperation::Replace(_) | FileOperation::Delete) => {
+                        old
+                    }
+                    (Tear::Half, FileOperation::Append(_)) => {
+                        let old = old.unwrap_or_default();
+                        put.map(|new| new[..(old.len() + new.len()) / 2].to_vec())
+                    }
+                    // The new bytes up to the middle, then those of the old file.
+                    (Tear::Half, _) => put.map(|new| {
+                        let mut mixed = new[..new.len() / 2].to_vec();
+                        let old = old.unwrap_or_default();
+                        mixed.extend_from_slice(old.get(mixed.len()..).unwrap_or(&[]));
+                        mixed
+                    }),
+                };
+            }
+        }
+        match put {
+            Some(bytes) if !bytes.is_empty() => self.files.insert(path, bytes),
+            _ => self.files.remove(&path),
+        };
+        FileResult::Done
+    }
+}
+
+pub fn path(text: &str) -> KeyPath {
+    KeyPath::parse(text).expect("a path")
+}
+
+/// The registry of a node, and what its service watches there.
+pub struct NodeKeys {
+    pub registry: Registry,
+    pub watches: BTreeMap<WatchId, Ticket>,
+}
+
+impl Default for NodeKeys {
+    fn default() -> NodeKeys {
+        NodeKeys { registry: Registry::with_hives(), watches: BTreeMap::new() }
+    }
+}
+
+impl NodeKeys {
+    /// Does what the service asks for; the answer, where there is one.
+    pub fn act(&mut self, ticket: Ticket, action: &RegistryAction) -> Option<RegistryReply> {
+        match action {
+            RegistryAction::Save(key) => {
+                return Some(RegistryReply::Saved(self.registry.save(key, ME)));
+            }
+            RegistryAction::Restore { key, bytes, checked } => {
+                let checks = if *checked { Checks::All } else { Checks::None };
+                let done =
+                    self.registry.restore(key, bytes, &Restore { checks, ..Restore::by(ME) });
+                return Some(RegistryReply::Restored(done.map(drop)));
+            }
+            RegistryAction::Watch(key) => {
+                self.watches.retain(|_, other| *other != ticket);
+                let watch = self.registry.watch(key, true, WatchFilter::ALL).expect("a watch");
+                self.watches.insert(watch, ticket);
+            }
+            RegistryAction::Unwatch => self.watches.retain(|_, other| *other != ticket),
+            RegistryAction::ClusterHive(_) | RegistryAction::LoadClusterHive(_) => {}
+        }
+        None
+    }
+
+    /// The tickets of the watches that have seen a change.
+    pub fn signals(&mut self) -> Vec<Ticket> {
+        let signals = self.registry.take_signals();
+        signals.iter().filter_map(|watch| self.watches.get(watch).copied()).collect()
+    }
+
+    /// Sets the value `v` of a key.
+    pub fn set(&mut self, key: &str, value: u32) {
+        self.registry.set(&path(key), "v", Value::Dword(value)).expect("a value");
+    }
+
+    pub fn get(&self, key: &str) -> Option<u32> {
+        self.registry.get(&path(key), "v").map(|value| value.as_dword().expect("a number"))
+    }
+}

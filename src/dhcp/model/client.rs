@@ -1,0 +1,247 @@
+//! A host that gets its address by DHCP. Its disk remembers the last lease.
+
+use super::{adapter_of, events, open_ports, topic_of};
+use crate::{
+    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientMistake, Lease,
+    Lost, Obtained, SERVER_PORT, SharedOptions,
+};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+use winstorm_base::{Machine, Outbox, RestingStream, SimTime, SpareOutbox};
+use winstorm_scenario::{HostProfile, HostRef, Installed, WorldPlan};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{PacketHeader, SubnetId};
+use winstorm_sim::{Death, Desk, Ear, Heard, Host, HostNotice, Life, Service, What, World};
+
+/// What a client tells those who watch.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum ClientNews {
+    /// It is on, and has none.
+    Starts,
+    /// It has an address.
+    Has(Ipv4Addr, Ipv4Addr, Obtained),
+    /// It has given itself one that leads nowhere.
+    Private(Ipv4Addr),
+    /// It has none any more.
+    Lost(Ipv4Addr, Lost),
+    /// It was carried to another subnet: whether its lease is good there.
+    Carried(bool),
+    /// Nobody answers it.
+    NoServer,
+}
+
+/// A host whose adapter says "obtain an IP address automatically", and whether it gives that back when it is
+/// shut down.
+pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMistake>) -> Installed {
+    let says = "gets its address and WINS servers by DHCP".to_string();
+    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+        open_ports(world);
+        let version = profile_of(plan.group_of(host).profile);
+        let profile = shared_profile(
+            ClientProfile { releases_at_shutdown, planted: planted.clone(), ..version },
+            world,
+        );
+        let name = &plan.hosts[host.index()].name;
+        let chance = RestingStream::new(&format!("host/{name}/dhcp"));
+        let computer = plan.hosts[host.index()].computer.as_bytes();
+        let machine =
+            |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, chance);
+        let client = machine(world.streams());
+        world.add_service(
+            host.id(),
+            Box::new(Automatic { client, remembered: None, carried: false }),
+        );
+    };
+    Installed { is_first: true, ..Installed::new(says, install) }
+}
+
+/// The one copy of a profile for all clients that have it.
+fn shared_profile(profile: ClientProfile, world: &mut World) -> Arc<ClientProfile> {
+    let known: &mut Vec<Arc<ClientProfile>> = world.shared_mut();
+    let place = known.iter().position(|known| **known == profile).unwrap_or_else(|| {
+        known.push(Arc::new(profile));
+        known.len() - 1
+    });
+    known[place].clone()
+}
+
+fn profile_of(version: HostProfile) -> ClientProfile {
+    match version {
+        HostProfile::W95 => ClientProfile::w95(),
+        HostProfile::W2k => ClientProfile::w2k(),
+        HostProfile::Wfw => ClientProfile::wfw(),
+        HostProfile::W98 => ClientProfile::w98(),
+        // Which client a Linux machine has is not Samba's choice: this one does what RFC 2131 says, and no
+        // more.
+        HostProfile::Samba => ClientProfile::nt40(),
+        HostProfile::W2k3 | HostProfile::Xp => ClientProfile::xp(),
+        HostProfile::Later(_) => ClientProfile::vista(),
+        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => ClientProfile::nt351(),
+        HostProfile::Nt40 { sp } => ClientProfile::nt40_sp(sp),
+    }
+}
+
+#[derive(Debug)]
+struct Automatic {
+    client: DhcpClient,
+    remembered: Option<Lease>,
+    /// It is on another subnet, and has not run since.
+    carried: bool,
+}
+
+impl Automatic {
+    fn tell(&mut self, input: ClientInput<'_>, desk: &mut Desk<'_>) {
+        let now = desk.now();
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        self.client.handle(input, now, &mut out);
+        self.outputs(out, desk);
+    }
+
+    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, desk: &mut Desk<'_>) {
+        let mut found = Vec::new();
+        for item in &out.items {
+            match item {
+                ClientOutput::Send { from, to, bytes } => {
+                    let source = SocketAddrV4::new(*from, CLIENT_PORT);
+                    let header = PacketHeader::udp(source, SocketAddrV4::new(*to, SERVER_PORT));
+                    desk.send(desk.adapter().0, &header, out.bytes(*bytes));
+                }
+                ClientOutput::Configured { lease, how } => {
+                    self.client.share(desk.shared::<SharedOptions>());
+                    let options = &self.client.lease().unwrap_or(lease).options;
+                    desk.notify(HostNotice::Network {
+                        name_servers: options.wins_servers.clone(),
+                        node_type: options.node_type,
+                        scope: options.scope.clone(),
+                        netbios_off: options.netbios_off,
+                        domain_servers: options.dns_servers.clone(),
+                        domain: options.domain.clone(),
+                    });
+                    if desk.set_address(Some(lease.address)) {
+                        desk.tell_news(ClientNews::Has(lease.address, lease.server, *how));
+                        self.remembered = self.client.lease().cloned();
+                    } else {
+                        found.push(ClientInput::AddressInUse { address: lease.address });
+                    }
+                }
+                ClientOutput::Private { address } => {
+                    desk.set_address(None);
+                    desk.tell_news(ClientNews::Private(*address));
+                }
+                ClientOutput::Lost { address, why } => {
+                    desk.set_address(None);
+                    if *why != Lost::Moved {
+                        self.remembered = None;
+                    }
+                    desk.tell_news(ClientNews::Lost(*address, *why));
+                    match why {
+                        Lost::Refused => desk.tell(What::Logged(events::WAS_REFUSED)),
+                        Lost::InUse => desk.tell(What::Logged(events::IN_USE)),
+                        Lost::Expired | Lost::Released | Lost::Moved => {}
+                    }
+                }
+                ClientOutput::ProbeAddress { address } => {
+                    if desk.is_answered(*address) {
+                        found.push(ClientInput::AddressInUse { address: *address });
+                    }
+                }
+                ClientOutput::PingRouter { router } => {
+                    if desk.is_answered(*router) || desk.has_router(*router) {
+                        found.push(ClientInput::RouterAnswered);
+                    }
+                }
+                ClientOutput::NoServer => {
+                    desk.tell_news(ClientNews::NoServer);
+                    desk.tell(What::Logged(events::NO_SERVER));
+                }
+            }
+        }
+        desk.shared::<SpareOutbox<_>>().put_back(out);
+        found.into_iter().for_each(|input| self.tell(input, desk));
+    }
+
+    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+        let topic = topic_of(adapter_of(desk.host().0));
+        desk.listen(desk.adapter().1, CLIENT_PORT, topic, how);
+    }
+}
+
+impl Service for Automatic {
+    fn hears(&self, port: u16) -> bool {
+        port == CLIENT_PORT
+    }
+
+    fn brings_address(&self) -> bool {
+        true
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        if !heard.broadcast || desk.reaches_host(heard) {
+            self.tell(ClientInput::Datagram { bytes: heard.bytes }, desk);
+        }
+        None
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.client.next_deadline()
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        let now = desk.now();
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        self.client.on_deadline(now, &mut out);
+        self.outputs(out, desk);
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        self.listen(Ear::Alone, desk);
+        desk.tell_news(ClientNews::Starts);
+        self.tell(ClientInput::Start { remembered: self.remembered.clone() }, desk);
+    }
+
+    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
+        self.tell(ClientInput::ShutDown, desk);
+        true
+    }
+
+    fn gone(&mut self, how: Death, desk: &mut Desk<'_>) {
+        self.carried = false;
+        self.listen(Ear::Deaf, desk);
+        desk.set_address(None);
+        if how == Death::Wipe {
+            self.remembered = None;
+        }
+    }
+
+    fn moved(&mut self, from: SubnetId, desk: &mut Desk<'_>) {
+        if matches!(desk.life(), Life::Off | Life::Booting) {
+            return;
+        }
+        desk.listen(from, CLIENT_PORT, topic_of(adapter_of(desk.host().0)), Ear::Deaf);
+        self.listen(Ear::Alone, desk);
+        self.carried = true;
+        if desk.life() != Life::Paused {
+            self.resumed(desk);
+        }
+    }
+
+    fn resumed(&mut self, desk: &mut Desk<'_>) {
+        if !std::mem::take(&mut self.carried) {
+            return;
+        }
+        // An address is that of a subnet: here the host has none until a server gives it one,
+        desk.set_address(None);
+        desk.tell_news(ClientNews::Carried(false));
+        self.tell(ClientInput::LinkUp, desk);
+        // unless it never noticed that it was away, and is back.
+        if self.client.address().is_some_and(|own| desk.set_address(Some(own))) {
+            desk.tell_news(ClientNews::Carried(true));
+        }
+    }
+}
+
+/// The lease that a host uses.
+pub(super) fn lease_of(host: &Host) -> Option<&Lease> {
+    host.service::<Automatic>()?.client.lease()
+}

@@ -1,0 +1,80 @@
+//! DHCP in scenarios: hosts that get their addresses, servers with their scopes, relay agents on hosts and
+//! routers.
+
+mod checks;
+mod client;
+mod events;
+mod narrator;
+mod packets;
+mod relay;
+mod rules;
+mod server;
+mod state;
+mod watch;
+mod words;
+
+use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Plan, Protocol, Watching};
+use winstorm_sim::{Addressees, Topic, World};
+
+/// What DHCP brings.
+pub static DHCP: Protocol = Protocol {
+    hosts: words::HOSTS,
+    routers: words::ROUTERS,
+    brings_address: words::is_client,
+    gives_out: words::ranges,
+    setup: Some(&checks::DhcpSetup),
+    steps: words::STEPS,
+    checks: &[checks::check],
+    watching: Watching {
+        watcher: watch::begin,
+        measures: &[(Heading::Names, watch::MEASURES)],
+        events: events::all,
+        ranks: &[("dhcp.", Rank::First(25))],
+        narrator: narrator::narrator,
+        packet: packets::packet,
+        state: state::state,
+        rule_books: rules::BOOKS,
+        lane: state::lane,
+        ..Watching::NOTHING
+    },
+    ..Protocol::NOTHING
+};
+
+/// What servers and relay agents listen for.
+const SERVERS: Topic = [0; 16];
+/// Where a message has its client's adapter (RFC 2131 2).
+const ADAPTER_AT: usize = 28;
+
+/// Tells a world how the ports of DHCP are read: answers concern the client that they name.
+fn open_ports(world: &mut World) {
+    world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
+    world.open_port(CLIENT_PORT, |bytes| {
+        let adapter = bytes.get(ADAPTER_AT..).and_then(<[u8]>::first_chunk);
+        adapter.map_or(Addressees::Nobody, |adapter| Addressees::All(topic_of(*adapter)))
+    });
+}
+
+fn topic_of(adapter: [u8; 6]) -> Topic {
+    let mut topic = [0; 16];
+    topic[..6].copy_from_slice(&adapter);
+    topic
+}
+
+/// The adapter of a simulated host: an address of those that anybody may give out.
+fn adapter_of(host: u32) -> [u8; 6] {
+    let [a, b, c, d] = host.to_be_bytes();
+    [2, 0, a, b, c, d]
+}
+
+/// How a server knows that adapter.
+fn client_of(host: u32) -> ClientId {
+    ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
+}
+
+/// The name of the host that has this adapter.
+fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
+    let host = u32::from_be_bytes(*adapter.last_chunk()?);
+    Some(plan.hosts.get(host as usize)?.name.clone())
+}

@@ -1,0 +1,100 @@
+//! What DHCP servers and clients do, in words.
+
+use super::client::ClientNews;
+use super::server::server_of;
+use crate::{HardwareAddress, Obtained, ServerEvent};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::figures::some_of;
+use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
+use winstorm_scenario::{Narrator, Plan, Saying, machine_at};
+use winstorm_sim::{Happening, HostId, What, World};
+
+struct DhcpNarrator {
+    plan: Arc<Plan>,
+    /// To whom a server has leased each address last, unless it has come back since.
+    leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
+}
+
+pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
+    Some(Box::new(DhcpNarrator { plan: plan.clone(), leased: BTreeMap::new() }))
+}
+
+impl Narrator for DhcpNarrator {
+    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
+        let host = happening.host;
+        if let What::Up = happening.what {
+            let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
+            let lost = self
+                .leased
+                .extract_if(.., |(by, address), _| *by == host && !kept.contains_key(address));
+            let lost = Vec::from_iter(lost.map(|((_, address), _)| address.to_string()));
+            let says = format!(
+                "starts DHCP; the leases of {} are not among those saved on its disk",
+                some_of(&lost)
+            );
+            return (!lost.is_empty()).then_some((Decision, says, lost));
+        }
+        if let Some(&ClientNews::Has(address, server, how)) = happening.what.news() {
+            let server = machine_at(&self.plan, world, server);
+            let (kind, says) = match how {
+                Obtained::New => (Change, format!("has a lease of {address} from {server}")),
+                Obtained::Renewed => {
+                    (Change, format!("has its lease of {address} renewed by {server}"))
+                }
+                Obtained::Kept => return None,
+            };
+            return Some((kind, says, vec![address.to_string()]));
+        }
+        let who = |client: HardwareAddress| {
+            super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
+        };
+        let (kind, says, address) = match *happening.what.news()? {
+            ServerEvent::Offered { address, client } => {
+                (Routine, format!("offers {address} to {}", who(client)), address)
+            }
+            ServerEvent::Leased { address, client, renewed } => {
+                let says = format!("leases {address} to {}", who(client));
+                match self.leased.insert((host, address), client).filter(|last| *last != client) {
+                    Some(last) => (
+                        Decision,
+                        format!("{says}; it was leased to {} and not freed", who(last)),
+                        address,
+                    ),
+                    None => (if renewed { Routine } else { Change }, says, address),
+                }
+            }
+            ServerEvent::Refused { address, client, .. } => {
+                (Decision, format!("refuses {} the address {address}", who(client)), address)
+            }
+            ServerEvent::NotKnown { address, client } => (
+                Decision,
+                format!("knows no lease of {address}, and does not answer {}", who(client)),
+                address,
+            ),
+            ServerEvent::Released { address } => {
+                self.leased.remove(&(host, address));
+                (Change, format!("takes {address} back: it was released"), address)
+            }
+            ServerEvent::Freed { address } => {
+                let why =
+                    self.leased.remove(&(host, address)).map_or("", |_| ": its lease has expired");
+                (Decision, format!("frees {address}{why}"), address)
+            }
+            ServerEvent::InUse { address, .. } => {
+                self.leased.remove(&(host, address));
+                (Decision, format!("finds {address} in use"), address)
+            }
+            // The timeline has these.
+            ServerEvent::ChoseOther { .. }
+            | ServerEvent::Exhausted { .. }
+            | ServerEvent::NearlyFull { .. }
+            | ServerEvent::NoScope { .. }
+            | ServerEvent::Damaged(_)
+            | ServerEvent::TornFile { .. }
+            | ServerEvent::WriteFailed => return None,
+        };
+        Some((kind, says, vec![address.to_string()]))
+    }
+}

@@ -1,0 +1,35 @@
+//! Messages of DHCP in words (RFC 2131 3.1).
+
+use crate::{DhcpMessage, OptionCode, SERVER_PORT};
+use dhcproto::v4::MessageType;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::PacketWords;
+use winstorm_sim::net::PacketHeader;
+
+pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+    let message = header.has_port(SERVER_PORT).then(|| DhcpMessage::decode(payload).ok())??;
+    let label = format!("DHCP{:?}", message.kind).to_uppercase();
+    let address = [message.yours, message.client].into_iter().find(|it| !it.is_unspecified());
+    let address = address.or(message.requested()).map(|address| address.to_string());
+    let mut says = format!("a {label}");
+    says.extend(address.iter().map(|address| format!(" of {address}")));
+    says.extend(
+        super::owner_of(message.hardware.as_bytes(), plan).map(|client| format!(" for {client}")),
+    );
+    says.extend(
+        message
+            .options
+            .number(OptionCode::AddressLeaseTime)
+            .map(|lease| format!(", lease {lease} s")),
+    );
+    // RFC 2131 4.3.6.
+    if message.kind == MessageType::Request && !message.client.is_unspecified() {
+        says += if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
+    }
+    let transaction = Some(message.xid.into());
+    Some(PacketWords {
+        about: address.into_iter().collect(),
+        transaction,
+        ..PacketWords::new(label, says)
+    })
+}

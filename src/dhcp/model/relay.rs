@@ -1,0 +1,98 @@
+//! The relay agent of a host or router: carries what clients say to servers on other subnets.
+
+use super::{SERVERS, open_ports};
+use crate::{
+    CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
+};
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Machine, Outbox, SimTime};
+use winstorm_scenario::{HostRef, Installed, WorldPlan};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{Death, Desk, Ear, Heard, HostId, Service, World};
+
+/// Relays to these servers.
+pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> Installed {
+    Installed::new(says, move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+        open_ports(world);
+        let (servers, agent) = (servers.clone(), None);
+        world.add_service(host.id(), Box::new(Relay { servers, agent }));
+    })
+}
+
+/// Hosts whose relay agent has the port of servers: a DHCP server beside it hears nothing (Q180557).
+#[derive(Default)]
+pub(super) struct Occupied(pub BTreeSet<HostId>);
+
+#[derive(Debug)]
+struct Relay {
+    servers: Vec<Ipv4Addr>,
+    agent: Option<RelayAgent>,
+}
+
+impl Relay {
+    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+        let all: Vec<_> = desk.adapters().map(|(_, on, _)| on).collect();
+        all.into_iter().for_each(|on| desk.listen(on, SERVER_PORT, SERVERS, how));
+    }
+}
+
+impl Service for Relay {
+    fn hears(&self, port: u16) -> bool {
+        port == SERVER_PORT
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        let interface = match heard.broadcast {
+            false => *heard.to.ip(),
+            true => desk.heard_at(heard)?.2,
+        };
+        let now = desk.now();
+        let agent = self.agent.as_mut()?;
+        let mut out = Outbox::default();
+        agent.handle(RelayInput { interface, bytes: heard.bytes }, now, &mut out);
+        for item in &out.items {
+            let RelayOutput::Send { interface, to, bytes } = item;
+            send(*interface, *to, out.bytes(*bytes), desk);
+        }
+        None
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        None
+    }
+
+    fn on_deadline(&mut self, _: &mut Desk<'_>) {}
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        let own = desk.adapters().map(|(.., address)| address).collect();
+        self.agent = Some(RelayAgent::new(RelayConfig::new(self.servers.clone()), own));
+        self.listen(Ear::Alone, desk);
+        let host = desk.host();
+        desk.shared::<Occupied>().0.insert(host);
+    }
+
+    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+        self.listen(Ear::Deaf, desk);
+        let host = desk.host();
+        desk.shared::<Occupied>().0.remove(&host);
+        self.agent = None;
+    }
+}
+
+/// Sends what a server or relay agent says, from its adapter with this address. A simulated subnet knows no
+/// adapters: a client without address is reached by a broadcast that concerns nobody else.
+pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], desk: &mut Desk<'_>) {
+    let to = match to {
+        Destination::Host(to) => to,
+        Destination::Adapter { .. } | Destination::Subnet => {
+            SocketAddrV4::new(Ipv4Addr::BROADCAST, CLIENT_PORT)
+        }
+    };
+    let adapter = desk.adapters().find(|(.., own)| *own == from);
+    let interface = adapter.unwrap_or_else(|| desk.adapter()).0;
+    let header = PacketHeader::udp(SocketAddrV4::new(from, SERVER_PORT), to);
+    desk.send(interface, &header, bytes);
+}

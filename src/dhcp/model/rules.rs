@@ -1,0 +1,204 @@
+//! What DHCP servers and clients promise whatever the faults, for `rules_hold`.
+
+use super::checks::DhcpSetup;
+use super::client::{ClientNews, lease_of};
+use super::owner_of;
+use super::server::{LeasesRead, ServerService, server_of};
+use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, WallTime};
+use winstorm_scenario::{HostRef, NamedRule, Referee, Refereed, RuleBook, Setup};
+use winstorm_sim::{DiskWiped, Happening, HostId, What};
+
+/// RFC 2131 3.1.
+const LEASE_KEPT: NamedRule = NamedRule {
+    name: "lease-kept",
+    says: "a DHCP server starts with every lease that it has given",
+};
+/// RFC 2131 1.6, 4.3.2.
+const ONE_LEASE: NamedRule = NamedRule {
+    name: "one-lease",
+    says: "a DHCP server leases an address to one client at a time",
+};
+/// RFC 2131 4.3.3.
+const BAD_ADDRESS_RESTS: NamedRule = NamedRule {
+    name: "bad-address-rests",
+    says: "a DHCP server offers no address that it has just found in use",
+};
+/// RFC 2131 4.4.5.
+const LEASED_ONLY: NamedRule =
+    NamedRule { name: "leased-only", says: "no host uses an address beyond the end of its lease" };
+
+/// Leases are counted in whole seconds, and clocks drift.
+const SLACK: SimDuration = SimDuration::from_secs(5);
+
+pub(super) static BOOKS: &[RuleBook] = &[
+    RuleBook {
+        rules: &[LEASE_KEPT, ONE_LEASE, BAD_ADDRESS_RESTS],
+        apply_to: |plan| DhcpSetup.is_in(plan),
+        referee: || Box::<LeaseReferee>::default(),
+    },
+    RuleBook {
+        rules: &[LEASED_ONLY],
+        apply_to: |plan| DhcpSetup.is_in(plan),
+        referee: || Box::<ExpiryReferee>::default(),
+    },
+];
+
+/// By the host of each server; of a clustered one, by its first node.
+#[derive(Default)]
+struct LeaseReferee(BTreeMap<HostRef, LeaseLedger>);
+
+/// What a server has said, and not taken back.
+#[derive(Default)]
+struct LeaseLedger {
+    /// To whom, and when.
+    leased: BTreeMap<Ipv4Addr, (HardwareAddress, SimTime)>,
+    /// The latest address of each client.
+    latest: BTreeMap<HardwareAddress, Ipv4Addr>,
+    /// When addresses were found in use, and until when they rest by the server's clock.
+    bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
+}
+
+impl Referee for LeaseReferee {
+    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+        let &Happening { at, host, what } = happening;
+        let Some(service) = run.world.host(host).service::<ServerService>() else { return };
+        let cluster = run.plan.failover_set_of(HostRef(host.0)).filter(|_| service.is_clustered);
+        let ledger = self.0.entry(cluster.map_or(HostRef(host.0), |of| of.hosts[0])).or_default();
+        if what.news::<DiskWiped>().is_some() && cluster.is_none() {
+            *ledger = LeaseLedger::default();
+        }
+        let Some(server) = server_of(run.world.host(host)) else { return };
+        let (name, wall) = (run.name_of(host), run.world.host(host).wall(at));
+        if let Some(LeasesRead) = what.news() {
+            // Nobody waited for these to be written.
+            ledger.bad.clear();
+            for (address, (to, then)) in
+                ledger.leased.extract_if(.., |&of, to| !has(server, of, to.0))
+            {
+                let to = client_name(to, run);
+                (run.broken)(
+                    LEASE_KEPT,
+                    at,
+                    format!("{name} has lost {address}, which it gave to {to} at {then}"),
+                );
+            }
+        }
+        match what.news().copied() {
+            Some(ServerEvent::Leased { address, client, .. }) => {
+                if let Some((first, then)) = ledger.lease(server, address, client, at) {
+                    let [first, second] = [first, client].map(|one| client_name(one, run));
+                    let what =
+                        format!("{name} has given {address} to {second}, and at {then} to {first}");
+                    (run.broken)(ONE_LEASE, at, what);
+                }
+            }
+            Some(ServerEvent::Offered { address, client }) => {
+                if let Some((then, _)) =
+                    ledger.bad.remove(&address).filter(|bad| wall + SLACK < bad.1)
+                {
+                    let to = client_name(client, run);
+                    let what =
+                        format!("{name} offers {to} {address}, known to be bad since {then}");
+                    (run.broken)(BAD_ADDRESS_RESTS, at, what);
+                }
+            }
+            Some(ServerEvent::InUse { address, .. }) => {
+                ledger.leased.remove(&address);
+                ledger.bad.insert(address, (at, wall + service.config.profile.bad_for));
+            }
+            Some(
+                ServerEvent::Freed { address }
+                | ServerEvent::Released { address }
+                | ServerEvent::Refused { address, .. },
+            ) => ledger.may_have_ended(server, address),
+            _ => {}
+        }
+    }
+}
+
+impl LeaseLedger {
+    /// Notes a lease. Returned is another client that has the address, and since when.
+    fn lease(
+        &mut self,
+        server: &DhcpServer,
+        address: Ipv4Addr,
+        client: HardwareAddress,
+        at: SimTime,
+    ) -> Option<(HardwareAddress, SimTime)> {
+        if let Some(former) =
+            self.latest.insert(client, address).filter(|&former| former != address)
+        {
+            self.may_have_ended(server, former);
+        }
+        // It may have ended while its answer waited for the disk.
+        if !has(server, address, client) {
+            return None;
+        }
+        self.leased.insert(address, (client, at)).filter(|before| before.0 != client)
+    }
+
+    fn may_have_ended(&mut self, server: &DhcpServer, address: Ipv4Addr) {
+        if self.leased.get(&address).is_some_and(|to| !has(server, address, to.0)) {
+            self.leased.remove(&address);
+        }
+    }
+}
+
+fn has(server: &DhcpServer, address: Ipv4Addr, client: HardwareAddress) -> bool {
+    let holder = server.lease_at(address).and_then(|lease| lease.holder.as_ref());
+    holder.is_some_and(|holder| holder.client == ClientId::from_hardware(client))
+}
+
+fn client_name(client: HardwareAddress, run: &Refereed<'_>) -> String {
+    owner_of(client.as_bytes(), run.plan).unwrap_or_else(|| "a client".into())
+}
+
+#[derive(Default)]
+struct ExpiryReferee {
+    /// Of hosts that run with a lease: its address, and its end in the run's time and by the host's clock.
+    leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
+    /// The same by their ends.
+    ends: BTreeSet<(SimTime, HostId)>,
+}
+
+impl Referee for ExpiryReferee {
+    fn happened(&mut self, &Happening { at, host, what }: &Happening<'_>, run: &mut Refereed<'_>) {
+        let goes_on = match (what, what.news()) {
+            (What::Paused(false), _)
+            | (_, Some(ClientNews::Has(..) | ClientNews::Carried(true))) => true,
+            (What::Paused(true) | What::Down(_), _) | (_, Some(_)) => false,
+            _ => return,
+        };
+        if let Some((_, end, _)) = self.leases.remove(&host) {
+            self.ends.remove(&(end, host));
+        }
+        let machine = run.world.host(host);
+        if let Some(lease) =
+            lease_of(machine).filter(|lease| goes_on && lease.lasts != Lease::FOR_EVER)
+        {
+            let by_clock = lease.obtained + SimDuration::from_secs(lease.lasts.into());
+            let end = at + SimDuration(by_clock.0.saturating_sub(machine.wall(at).0));
+            self.leases.insert(host, (lease.address, end, by_clock));
+            self.ends.insert((end, host));
+        }
+    }
+
+    fn time_passed(&mut self, now: SimTime, run: &mut Refereed<'_>) {
+        while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK < now) {
+            self.ends.pop_first();
+            // A clock that was set back makes a lease last longer.
+            if let Some((address, _, by_clock)) = self.leases.remove(&host)
+                && run.world.host(host).wall(now) >= by_clock + now.since(end)
+            {
+                let what = format!(
+                    "{} still uses {address}, which was its own until {end}",
+                    run.name_of(host)
+                );
+                (run.broken)(LEASED_ONLY, end + SLACK, what);
+            }
+        }
+    }
+}

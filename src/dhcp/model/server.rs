@@ -1,0 +1,351 @@
+//! A simulated DHCP server: the real machine, its lease file on the host's disk. As a resource of a cluster
+//! it runs where its group is, with the file on the shared disk; options that are changed there follow it in
+//! its checkpointed key (KB 816913).
+
+use super::relay::{Occupied, send};
+use super::{SERVERS, events, open_ports};
+use crate::{
+    DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ScopeSubnet, ServerEvent, ServerInput,
+    ServerOutput,
+};
+use redb::StorageBackend;
+use std::collections::VecDeque;
+use std::io;
+use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
+use winstorm_registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
+use winstorm_registry::{KeyPath, Value};
+use winstorm_scenario::{HostRef, Installed, WorldPlan};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::disk::Drive;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{
+    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Host, HostNotice, News, Service, ServicePlace,
+    What, World,
+};
+
+/// The file on the host's own disk.
+const FILE: &str = "dhcp/dhcp.mdb";
+
+/// Where a clustered server has the options that were changed: a value for each, called by its number. This
+/// layout is our own.
+fn options_key() -> KeyPath {
+    KeyPath::parse(&format!(r"{CONFIGURATION_W2K}\GlobalOptions")).expect("it is a path")
+}
+
+/// These options hold for all scopes from now on; an empty one is not sent any more.
+pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
+    for (code, value) in options.iter() {
+        config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
+        match value {
+            [] => config.options.remove(code),
+            _ => _ = config.options.set(code, value),
+        }
+    }
+}
+
+/// The same for one scope. No scope can take back what the server says, so that goes to the other scopes.
+fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet) {
+    for (code, value) in options.iter() {
+        for scope in &mut config.scopes {
+            let before =
+                scope.options.get(code).or(config.options.get(code)).unwrap_or_default().to_vec();
+            match if scope.subnet == subnet { value } else { &before } {
+                [] => scope.options.remove(code),
+                value => _ = scope.options.set(code, value),
+            }
+        }
+        config.options.remove(code);
+    }
+}
+
+/// A server with these scopes.
+pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> Installed {
+    let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
+        open_ports(world);
+        let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
+        let hardware: HardwareSpec = plan.group_of(host).hardware();
+        world.add_hardware(host.id(), hardware, &name, sched);
+        let config = config.clone();
+        world.add_service(
+            host.id(),
+            Box::new(ServerService {
+                config,
+                is_clustered,
+                place: None,
+                server: None,
+                writes: VecDeque::new(),
+                broken: false,
+            }),
+        );
+    };
+    Installed { is_server: true, ..Installed::new(says, install) }
+}
+
+/// The lease file of a server cannot be read.
+#[derive(Clone, Debug)]
+pub(super) struct DoesNotStart;
+
+/// A server has read its lease file, and runs.
+#[derive(Clone, Debug)]
+pub(super) struct LeasesRead;
+
+impl News for LeasesRead {}
+
+#[derive(Debug)]
+pub(super) struct ServerService {
+    pub(super) config: DhcpConfig,
+    pub(super) is_clustered: bool,
+    place: Option<ServicePlace>,
+    server: Option<DhcpServer>,
+    /// Writes under way: when the disk is done with each, and its ticket.
+    writes: VecDeque<(SimTime, u64)>,
+    /// A write has failed: until the whole file is written anew nothing more may be appended.
+    broken: bool,
+}
+
+impl ServerService {
+    /// An administrator changes options. Whether that could be done: on a node only while it runs there.
+    pub(super) fn set_options(
+        &mut self,
+        options: &Options,
+        scope: Option<ScopeSubnet>,
+        desk: &mut Desk<'_>,
+    ) -> bool {
+        if self.is_clustered {
+            let Some(registry) = self.server.as_ref().and(desk.registry_mut()) else {
+                return false;
+            };
+            for (code, value) in options.iter() {
+                let set =
+                    registry.set(&options_key(), &u8::from(code).to_string(), Value::binary(value));
+                debug_assert!(set.is_ok(), "a value has room for any option");
+            }
+            desk.registry_changed();
+        } else if let Some(scope) = scope {
+            change_scope(&mut self.config, options, scope);
+        } else {
+            change(&mut self.config, options);
+        }
+        let config = self.current(desk);
+        self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
+    }
+
+    /// Its configuration, with what was changed on any node.
+    fn current(&self, desk: &Desk<'_>) -> DhcpConfig {
+        let (mut config, mut changed) = (self.config.clone(), Options::default());
+        let key = desk.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
+        for (name, value) in key.iter().flat_map(|key| key.values()) {
+            if let Ok(code) = name.parse::<u8>() {
+                changed.set(code.into(), &value.data());
+            }
+        }
+        change(&mut config, &changed);
+        config
+    }
+
+    /// Where its leases are.
+    fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> io::Result<Drive<'a>> {
+        desk.drive(self.place.as_ref(), FILE).ok_or(io::ErrorKind::NotFound.into())
+    }
+
+    fn submit(&self, desk: &Desk<'_>) -> SimTime {
+        let now = desk.time();
+        self.drive(desk).ok().and_then(|drive| drive.submit(now)).unwrap_or(now)
+    }
+
+    fn read(&self, desk: &Desk<'_>) -> io::Result<Vec<u8>> {
+        let file = self.drive(desk)?.open();
+        let mut bytes = vec![0; file.len()? as usize];
+        file.read(0, &mut bytes)?;
+        Ok(bytes)
+    }
+
+    fn start(&mut self, desk: &mut Desk<'_>) {
+        if self.server.is_some() || self.is_clustered && self.place.is_none() {
+            return;
+        }
+        let Ok(bytes) = self.read(desk) else { return desk.tell_news(DoesNotStart) };
+        let server = DhcpServer::new(self.current(desk), LeaseFile::open(&bytes), desk.now());
+        self.server = server.ok();
+        (self.broken, self.writes) = (false, VecDeque::new());
+        self.listen(Ear::Alone, desk);
+        desk.tell_news(LeasesRead);
+    }
+
+    /// The adapters at which it is reached: its cluster's address, or all of its host.
+    fn adapters(&self, desk: &Desk<'_>) -> Vec<Adapter> {
+        match &self.place {
+            Some(place) => vec![desk.place_of(place.interface)],
+            None => desk.adapters().collect(),
+        }
+    }
+
+    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+        for (_, on, _) in self.adapters(desk) {
+            desk.listen(on, SERVER_PORT, SERVERS, how);
+        }
+    }
+
+    fn tell(&mut self, input: ServerInput<'_>, desk: &mut Desk<'_>) {
+        let now = desk.now();
+        let Some(server) = &mut self.server else { return };
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        server.handle(input, now, &mut out);
+        self.outputs(out, desk);
+    }
+
+    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, desk: &mut Desk<'_>) {
+        let (mut answered, mut failed) = (Vec::new(), Vec::new());
+        for item in &out.items {
+            match *item {
+                ServerOutput::Send { interface, to, bytes } => {
+                    send(interface, to, out.bytes(bytes), desk);
+                }
+                ServerOutput::Probe { address, .. } => {
+                    answered.extend(desk.is_answered(address).then_some(address));
+                }
+                ServerOutput::Write { bytes, ticket } => {
+                    match !self.broken && self.append(out.bytes(bytes), desk).is_ok() {
+                        true => self.writes.push_back((self.submit(desk), ticket)),
+                        false => failed.push(ticket),
+                    }
+                }
+                ServerOutput::Replace { bytes, ticket } => {
+                    self.broken =
+                        self.drive(desk).and_then(|drive| drive.replace(out.bytes(bytes))).is_err();
+                    match self.broken {
+                        false => self.writes.push_back((self.submit(desk), ticket)),
+                        true => failed.push(ticket),
+                    }
+                }
+                ServerOutput::Observe(event) => {
+                    desk.tell_news(event);
+                    desk.tell(What::Logged(match event {
+                        ServerEvent::Refused { .. } => events::HAS_REFUSED,
+                        ServerEvent::NearlyFull { .. } => events::NEARLY_FULL,
+                        _ => continue,
+                    }));
+                }
+            }
+        }
+        desk.shared::<SpareOutbox<_>>().put_back(out);
+        for address in answered {
+            self.tell(ServerInput::ProbeAnswered { address }, desk);
+        }
+        for ticket in failed {
+            self.broken = true;
+            self.tell(ServerInput::WriteFailed { ticket }, desk);
+        }
+    }
+
+    fn append(&self, bytes: &[u8], desk: &Desk<'_>) -> io::Result<()> {
+        let file = self.drive(desk)?.open();
+        let end = file.len()?;
+        file.set_len(end + bytes.len() as u64)?;
+        file.write(end, bytes)?;
+        file.sync_data()
+    }
+
+    fn end(&mut self, desk: &mut Desk<'_>) {
+        if self.server.take().is_some() {
+            self.listen(Ear::Deaf, desk);
+        }
+        self.writes.clear();
+    }
+}
+
+impl Service for ServerService {
+    fn hears(&self, port: u16) -> bool {
+        port == SERVER_PORT
+    }
+
+    fn is_called(&self, name: &str) -> bool {
+        self.is_clustered && name == SERVICE
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        let host = desk.host();
+        if desk.shared::<Occupied>().0.contains(&host) {
+            return None;
+        }
+        // What a relay agent sends waits for the processor, as queries do.
+        let waits = !heard.broadcast && self.server.is_some();
+        if !waits {
+            self.served(heard, desk);
+        }
+        waits.then_some(CpuWork::Query)
+    }
+
+    fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+        let all = self.adapters(desk);
+        let asked = match heard.broadcast {
+            true if all.len() > 1 => desk.heard_at(heard),
+            true => desk.reaches_host(heard).then_some(all[0]),
+            false => all.iter().find(|at| at.2 == *heard.to.ip()).or(all.first()).copied(),
+        };
+        let Some((.., interface)) = asked else { return };
+        let (broadcast, bytes) = (heard.broadcast, heard.bytes);
+        self.tell(ServerInput::Datagram { interface, broadcast, bytes }, desk);
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        let machine = self.server.as_ref().and_then(|server| server.next_deadline());
+        machine.into_iter().chain(self.writes.front().map(|(at, _)| *at)).min()
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        while let Some((_, ticket)) = self.writes.pop_front_if(|(at, _)| *at <= desk.time()) {
+            self.tell(ServerInput::Durable { ticket }, desk);
+        }
+        let now = desk.now();
+        let Some(server) = &mut self.server else { return };
+        let mut out = desk.shared::<SpareOutbox<_>>().take();
+        server.on_deadline(now, &mut out);
+        self.outputs(out, desk);
+    }
+
+    fn set_up(&mut self, desk: &mut Desk<'_>) {
+        if self.is_clustered {
+            // Only a key that is there is watched for its checkpoint.
+            for key in KeyPath::parse(PARAMETERS).into_iter().chain([options_key()]) {
+                desk.set_up_registry(|registry| _ = registry.create(&key));
+            }
+        }
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        self.start(desk);
+    }
+
+    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+        self.end(desk);
+        self.place = None;
+    }
+
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+        match notice {
+            HostNotice::Run(name, Some(place)) if self.is_called(name) => {
+                self.place = Some(place.clone());
+                self.start(desk);
+                let runs = self.server.is_some();
+                let news = if runs { HostNotice::Runs } else { HostNotice::Fell };
+                desk.notify(news(name.clone()));
+            }
+            HostNotice::Halt(name, how) if self.is_called(name) => {
+                self.end(desk);
+                if let Some(place) = self.place.take() {
+                    place.lease.give_up();
+                }
+                if *how == Death::ShutDown {
+                    desk.notify(HostNotice::Fell(name.clone()));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The server of a host, while it runs.
+pub(super) fn server_of(host: &Host) -> Option<&DhcpServer> {
+    host.service::<ServerService>()?.server.as_ref()
+}

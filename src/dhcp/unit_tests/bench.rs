@@ -1,0 +1,293 @@
+//! A server, a relay and clients on two subnets, stepped by hand.
+//!
+//! The server is 10.0.0.1 on the first subnet; the relay joins the second, where it is 10.0.1.1. Messages
+//! arrive at once. The disk is an array of bytes.
+
+use crate::*;
+use std::collections::{BTreeSet, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Streams, WallTime};
+
+pub const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+pub const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
+const BEGIN: u64 = 1_000_000_000;
+
+pub fn near(last: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, 0, last)
+}
+
+pub fn far(last: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, 1, last)
+}
+
+pub fn mac(n: u8) -> [u8; 6] {
+    [2, 0, 0, 0, 0, n]
+}
+
+/// Both subnets, each with the addresses 100 to 109; WINS servers and node type for all.
+pub fn config(profile: DhcpProfile) -> DhcpConfig {
+    let scope = |address: fn(u8) -> Ipv4Addr| {
+        let range = AddressRange::new(address(100), address(109));
+        let mut scope = ScopeConfig::new(ScopeSubnet::new(address(0), 24), range, &profile);
+        scope.lease = Some(SimDuration::from_hours(8));
+        scope.options.set_address(OptionCode::Router, address(1));
+        scope
+    };
+    let mut options = Options::default();
+    options.set_addresses(OptionCode::NetBiosNameServers, &[near(5), near(6)]);
+    options.set(OptionCode::NetBiosNodeType, &[8]);
+    let scopes = vec![scope(near), scope(far)];
+    DhcpConfig { profile, options, scopes }
+}
+
+pub struct Host {
+    pub client: DhcpClient,
+    pub is_far: bool,
+    pub disk: Option<Lease>,
+    pub said: Vec<ClientOutput>,
+}
+
+/// A datagram on its way, by who gets it.
+enum Frame {
+    Server { broadcast: bool, bytes: Vec<u8> },
+    Relay(Ipv4Addr, Vec<u8>),
+    Clients { are_far: bool, bytes: Vec<u8> },
+}
+
+pub struct Bench {
+    pub now: Now,
+    pub server: Option<DhcpServer>,
+    pub relay: RelayAgent,
+    pub hosts: Vec<Host>,
+    pub disk: Vec<u8>,
+    /// Writes wait until they are let through.
+    pub disk_hangs: bool,
+    pub waiting: Vec<u64>,
+    pub events: Vec<ServerEvent>,
+    /// Every message that was sent, by whomever.
+    pub messages: Vec<(SimTime, DhcpMessage)>,
+    /// Addresses that somebody uses without asking.
+    pub squatters: BTreeSet<Ipv4Addr>,
+    pub router_answers: bool,
+    frames: VecDeque<Frame>,
+}
+
+impl Bench {
+    pub fn new(config: DhcpConfig) -> Bench {
+        let now = Now { time: SimTime::ZERO, wall: WallTime(BEGIN * 1_000_000_000) };
+        let server = DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes");
+        Bench {
+            now,
+            server: Some(server),
+            relay: RelayAgent::new(RelayConfig::new(vec![SERVER]), vec![near(2), RELAY]),
+            hosts: Vec::new(),
+            disk: Vec::new(),
+            disk_hangs: false,
+            waiting: Vec::new(),
+            events: Vec::new(),
+            messages: Vec::new(),
+            squatters: BTreeSet::new(),
+            router_answers: true,
+            frames: VecDeque::new(),
+        }
+    }
+
+    /// A client of this version that is started now.
+    pub fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
+        let n = self.hosts.len();
+        let chance = RestingStream::new(&format!("host/{n}/dhcp"));
+        let name = format!("DESK-{n}");
+        let (adapter, streams) = (mac(n as u8), Streams::new(1));
+        let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, chance);
+        self.hosts.push(Host { client, is_far, disk: None, said: Vec::new() });
+        self.restart(n);
+        n
+    }
+
+    /// The host starts again with what its disk remembers.
+    pub fn restart(&mut self, n: usize) {
+        let remembered = self.hosts[n].disk.clone();
+        self.tell(n, ClientInput::Start { remembered });
+    }
+
+    pub fn tell(&mut self, n: usize, input: ClientInput<'_>) {
+        let mut out = Outbox::default();
+        self.hosts[n].client.handle(input, self.now, &mut out);
+        self.client_said(n, out);
+        self.settle();
+    }
+
+    pub fn ask_server(&mut self, input: ServerInput<'_>) {
+        let mut out = Outbox::default();
+        if let Some(server) = &mut self.server {
+            server.handle(input, self.now, &mut out);
+        }
+        self.server_said(out);
+        self.settle();
+    }
+
+    /// The server's machine loses its power and starts again with what the disk has.
+    pub fn restart_server(&mut self, config: DhcpConfig) {
+        let file = LeaseFile::open(&self.disk);
+        self.server = Some(DhcpServer::new(config, file, self.now).expect("no mistakes"));
+    }
+
+    pub fn address(&self, n: usize) -> Option<Ipv4Addr> {
+        self.hosts[n].client.address()
+    }
+
+    /// The last message of this type.
+    pub fn last(&self, kind: MessageType) -> &DhcpMessage {
+        let found = self.messages.iter().rev().find(|(_, message)| message.kind == kind);
+        &found.unwrap_or_else(|| panic!("no {kind:?}")).1
+    }
+
+    /// When messages of this type were sent, in whole seconds.
+    pub fn times(&self, kind: MessageType) -> Vec<u64> {
+        let sent = self.messages.iter().filter(|(_, message)| message.kind == kind);
+        sent.map(|(time, _)| time.since(SimTime::ZERO).secs()).collect()
+    }
+
+    pub fn run(&mut self, duration: SimDuration) {
+        let end = self.now.time + duration;
+        loop {
+            let clients = self.hosts.iter().filter_map(|host| host.client.next_deadline());
+            let server = self.server.as_ref().and_then(|server| server.next_deadline());
+            let next = clients.chain(server).min().filter(|&next| next <= end);
+            self.go_to(next.unwrap_or(end));
+            if next.is_none() {
+                return;
+            }
+            let mut out = Outbox::default();
+            if let Some(server) = &mut self.server {
+                server.on_deadline(self.now, &mut out);
+            }
+            self.server_said(out);
+            for n in 0..self.hosts.len() {
+                let mut out = Outbox::default();
+                self.hosts[n].client.on_deadline(self.now, &mut out);
+                self.client_said(n, out);
+            }
+            self.settle();
+        }
+    }
+
+    fn go_to(&mut self, time: SimTime) {
+        self.now.wall = self.now.wall + time.since(self.now.time);
+        self.now.time = self.now.time.max(time);
+    }
+
+    fn settle(&mut self) {
+        while let Some(frame) = self.frames.pop_front() {
+            match frame {
+                Frame::Server { broadcast, bytes } => {
+                    let Some(server) = &mut self.server else { continue };
+                    let mut out = Outbox::default();
+                    let input =
+                        ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes };
+                    server.handle(input, self.now, &mut out);
+                    self.server_said(out);
+                }
+                Frame::Relay(interface, bytes) => {
+                    let mut out = Outbox::default();
+                    self.relay.handle(RelayInput { interface, bytes: &bytes }, self.now, &mut out);
+                    for RelayOutput::Send { interface, to, bytes } in out.items.clone() {
+                        let bytes = out.bytes(bytes).to_vec();
+                        let frame = match to {
+                            Destination::Host(_) => Frame::Server { broadcast: false, bytes },
+                            _ => Frame::Clients { are_far: interface == RELAY, bytes },
+                        };
+                        self.frames.push_back(frame);
+                    }
+                }
+                Frame::Clients { are_far, bytes } => {
+                    for n in 0..self.hosts.len() {
+                        if self.hosts[n].is_far == are_far {
+                            let mut out = Outbox::default();
+                            let input = ClientInput::Datagram { bytes: &bytes };
+                            self.hosts[n].client.handle(input, self.now, &mut out);
+                            self.client_said(n, out);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn note(&mut self, bytes: &[u8]) {
+        let message = DhcpMessage::decode(bytes).expect("machines send what can be read");
+        self.messages.push((self.now.time, message));
+    }
+
+    fn client_said(&mut self, n: usize, out: Outbox<ClientOutput>) {
+        for said in &out.items {
+            match said {
+                ClientOutput::Send { to, bytes, .. } => {
+                    let bytes = out.bytes(*bytes).to_vec();
+                    self.note(&bytes);
+                    let broadcast = to.is_broadcast();
+                    self.frames.push_back(match self.hosts[n].is_far && broadcast {
+                        true => Frame::Relay(RELAY, bytes),
+                        false => Frame::Server { broadcast, bytes },
+                    });
+                }
+                ClientOutput::Configured { lease, .. } => self.hosts[n].disk = Some(lease.clone()),
+                ClientOutput::Lost { .. } => self.hosts[n].disk = None,
+                ClientOutput::ProbeAddress { address } => {
+                    let others = self.hosts.iter().enumerate().filter(|&(other, _)| other != n);
+                    let mut used = others.map(|(_, host)| host.client.address());
+                    if self.squatters.contains(address) || used.any(|other| other == Some(*address))
+                    {
+                        self.tell(n, ClientInput::AddressInUse { address: *address });
+                    }
+                }
+                ClientOutput::PingRouter { .. } if self.router_answers => {
+                    self.tell(n, ClientInput::RouterAnswered);
+                }
+                _ => {}
+            }
+            self.hosts[n].said.push(said.clone());
+        }
+    }
+
+    fn server_said(&mut self, out: Outbox<ServerOutput>) {
+        for said in out.items.iter().copied() {
+            match said {
+                ServerOutput::Send { to, bytes, .. } => {
+                    let bytes = out.bytes(bytes).to_vec();
+                    self.note(&bytes);
+                    let at = |address: Ipv4Addr| address.octets()[2] == 1;
+                    self.frames.push_back(match to {
+                        Destination::Host(to) if to == SocketAddrV4::new(RELAY, SERVER_PORT) => {
+                            Frame::Relay(near(2), bytes)
+                        }
+                        Destination::Host(to) => Frame::Clients { are_far: at(*to.ip()), bytes },
+                        _ => Frame::Clients { are_far: false, bytes },
+                    });
+                }
+                ServerOutput::Probe { address, .. } => {
+                    if self.squatters.contains(&address) {
+                        self.ask_server(ServerInput::ProbeAnswered { address });
+                    }
+                }
+                ServerOutput::Write { bytes, ticket } => {
+                    self.disk.extend_from_slice(out.bytes(bytes));
+                    self.written(ticket);
+                }
+                ServerOutput::Replace { bytes, ticket } => {
+                    self.disk = out.bytes(bytes).to_vec();
+                    self.written(ticket);
+                }
+                ServerOutput::Observe(event) => self.events.push(event),
+            }
+        }
+    }
+
+    fn written(&mut self, ticket: u64) {
+        match self.disk_hangs {
+            true => self.waiting.push(ticket),
+            false => self.ask_server(ServerInput::Durable { ticket }),
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Long stories by chance: whatever clients and servers go through, no address has two holders.
+
+use super::bench::{Bench, config};
+use crate::*;
+use winstorm_base::{SimDuration, Streams, seeds};
+
+/// Machines of all versions on two subnets, more than there are addresses on one of them.
+const HOSTS: u64 = 14;
+
+fn profile(n: u64) -> ClientProfile {
+    match n % 5 {
+        0 => ClientProfile::w95(),
+        1 => ClientProfile::w98(),
+        2 => ClientProfile::nt40(),
+        3 => ClientProfile::w2k(),
+        _ => ClientProfile { releases_at_shutdown: true, ..ClientProfile::vista() },
+    }
+}
+
+#[test]
+fn no_address_has_two_holders() {
+    let mut leased = 0;
+    for seed in seeds(80) {
+        let mut draw = Streams::new(seed).stream("story");
+        let server = DhcpProfile { probes: (seed % 3) as u8, ..DhcpProfile::w2k() };
+        // Short leases, so that much happens in little time.
+        let config = || {
+            let mut config = config(server.clone());
+            config
+                .scopes
+                .iter_mut()
+                .for_each(|scope| scope.lease = Some(SimDuration::from_hours(1)));
+            config.profile.grace = SimDuration::from_mins(10);
+            config
+        };
+        let mut bench = Bench::new(config());
+        for _ in 0..90 {
+            let n = draw.below(HOSTS) as usize;
+            match draw.below(12) {
+                _ if n >= bench.hosts.len() => {
+                    bench.boot(profile(n as u64), draw.below(3) == 0);
+                }
+                0 => bench.tell(n, ClientInput::ShutDown),
+                // Without a shut-down before it is a power cut.
+                1 | 2 => bench.restart(n),
+                3 => bench.tell(n, ClientInput::Release),
+                4 => bench.tell(n, ClientInput::Renew),
+                5 => {
+                    bench.hosts[n].is_far ^= true;
+                    bench.tell(n, ClientInput::LinkUp);
+                }
+                6 => bench.restart_server(config()),
+                7 => bench.server = None,
+                _ => bench.run(SimDuration::from_mins(draw.between(1, 40))),
+            }
+            let mut held: Vec<_> = bench.hosts.iter().filter_map(|h| h.client.lease()).collect();
+            held.sort_by_key(|lease| lease.address);
+            let twice = held.windows(2).find(|pair| pair[0].address == pair[1].address);
+            assert_eq!(twice, None, "seed {seed}, {}", bench.now.time);
+            leased += held.len();
+        }
+    }
+    assert!(leased > 1000, "{leased}: nothing happens here");
+}

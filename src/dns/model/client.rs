@@ -1,0 +1,186 @@
+//! The resolver of a simulated host.
+
+use crate::{
+    CLIENT_PORT, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, Resolver, ResolverConfig,
+    ResolverInput, ResolverOutput,
+};
+use std::net::SocketAddrV4;
+use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, SimTime, hash_bytes};
+use winstorm_netbios::nbt::model::NbtNews;
+use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::net::{PacketHeader, SubnetId};
+use winstorm_sim::{Addressees, Death, Desk, Ear, Heard, HostNotice, Life, Service, Topic, World};
+use winstorm_wire::name_calls::{NameCall, NameReply};
+
+#[derive(Debug)]
+pub struct ResolverService {
+    config: Arc<ResolverConfig>,
+    computer: Box<str>,
+    /// It is there before the host has an address, to hear of the lease.
+    pub(super) machine: Resolver,
+    /// The subnets on which it answers neighbours.
+    listens_on: Vec<SubnetId>,
+    is_carried: bool,
+}
+
+/// A question to neighbours concerns who has the name.
+pub(super) fn open_ports(world: &mut World) {
+    for port in [LLMNR_PORT, MDNS_PORT] {
+        world.open_port(port, |bytes| {
+            DnsMessage::decode(bytes)
+                .map_or(Addressees::Nobody, |it| Addressees::All(topic_of(&it.name)))
+        });
+    }
+}
+
+fn topic_of(name: &DnsName) -> Topic {
+    u128::from(hash_bytes(name.as_str().as_bytes())).to_le_bytes()
+}
+
+impl ResolverService {
+    pub(super) fn new(config: Arc<ResolverConfig>, computer: &str) -> ResolverService {
+        let machine = Resolver::new(config.clone(), computer, 0);
+        ResolverService {
+            config,
+            computer: computer.into(),
+            machine,
+            listens_on: Vec::new(),
+            is_carried: false,
+        }
+    }
+
+    /// Its primary suffix, or that of its lease.
+    pub fn domain(&self) -> Option<&DnsName> {
+        self.machine.domain()
+    }
+
+    pub fn tell(&mut self, input: ResolverInput<'_>, desk: &mut Desk<'_>) {
+        self.act(desk, |machine, now, out| machine.handle(input, now, out));
+    }
+
+    fn act(
+        &mut self,
+        desk: &mut Desk<'_>,
+        input: impl FnOnce(&mut Resolver, Now, &mut Outbox<ResolverOutput>),
+    ) {
+        let mut out = Outbox::default();
+        input(&mut self.machine, desk.now(), &mut out);
+        for output in &out.items {
+            match *output {
+                ResolverOutput::Send(port, to, bytes) => {
+                    let (interface, _, own) = desk.way_to(*to.ip());
+                    desk.send(
+                        interface,
+                        &PacketHeader::udp(SocketAddrV4::new(own, port), to),
+                        out.bytes(bytes),
+                    );
+                }
+                // Subnets here know no multicast groups: it is a broadcast that no router passes on.
+                ResolverOutput::Multicast(port, bytes) => {
+                    for (interface, on, own) in Vec::from_iter(desk.adapters()) {
+                        let everybody = SocketAddrV4::new(desk.broadcast_of(on), port);
+                        let header =
+                            PacketHeader::udp(SocketAddrV4::new(own, CLIENT_PORT), everybody);
+                        desk.send(interface, &PacketHeader { ttl: 1, ..header }, out.bytes(bytes));
+                    }
+                }
+                ResolverOutput::AskNetbios(request, name, part) => {
+                    desk.notify(HostNotice::NameCall(NameCall::LookUp { request, name, part }));
+                }
+                ResolverOutput::Resolved { request, started, ref addresses, way } => {
+                    let addresses = desk.keep_addresses(addresses.iter().copied());
+                    desk.tell_news(NbtNews::Resolved { request, started, addresses, way });
+                }
+            }
+        }
+    }
+
+    /// From now on it answers on these subnets, and on no others.
+    fn listen(&mut self, subnets: Vec<SubnetId>, desk: &mut Desk<'_>) {
+        let before = std::mem::replace(&mut self.listens_on, subnets);
+        for (port, name) in self.machine.names_on_link() {
+            before.iter().for_each(|&on| desk.listen(on, port, topic_of(&name), Ear::Deaf));
+            self.listens_on
+                .iter()
+                .for_each(|&on| desk.listen(on, port, topic_of(&name), Ear::Alone));
+        }
+    }
+}
+
+impl Service for ResolverService {
+    fn hears(&self, port: u16) -> bool {
+        [CLIENT_PORT, LLMNR_PORT, MDNS_PORT].contains(&port)
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        if !heard.broadcast || desk.reaches_host(heard) {
+            self.tell(ResolverInput::Datagram(heard.from, heard.to.port(), heard.bytes), desk);
+        }
+        None
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.machine.next_deadline()
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        self.act(desk, Resolver::on_deadline);
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        let (subnets, addresses) = desk.adapters().map(|(_, on, address)| (on, address)).unzip();
+        self.listen(subnets, desk);
+        self.tell(ResolverInput::Addresses(addresses), desk);
+    }
+
+    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+        self.listen(Vec::new(), desk);
+        // Two lives of a host must not repeat each other's transaction ids.
+        let last_id = hash_bytes(&desk.time().0.to_le_bytes()) as u16;
+        self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
+    }
+
+    fn moved(&mut self, _: SubnetId, desk: &mut Desk<'_>) {
+        self.is_carried = true;
+        if desk.life() == Life::On {
+            self.resumed(desk);
+        }
+    }
+
+    fn resumed(&mut self, desk: &mut Desk<'_>) {
+        if std::mem::take(&mut self.is_carried) && !self.listens_on.is_empty() {
+            self.boot(desk);
+        }
+    }
+
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+        match notice {
+            HostNotice::NameReply(NameReply::LookedUp { request, addresses, way }) => {
+                self.tell(ResolverInput::Netbios(*request, addresses, *way), desk);
+            }
+            HostNotice::Network { domain_servers, domain, .. } => {
+                let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
+                self.tell(ResolverInput::Lease(domain_servers, domain), desk);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Makes the resolver handle the lookups of a host's programs.
+pub(super) const HOOK: ResolverHook = ResolverHook {
+    resolve: |host, LookupRequest { request, name, program, use_cache }, world, sched| {
+        world.with(host, sched, |resolver: &mut ResolverService, desk| {
+            if !use_cache {
+                resolver.tell(ResolverInput::Flush, desk);
+            }
+            resolver.tell(ResolverInput::Resolve(request, name, program), desk);
+        });
+    },
+    is_in_domain: |host, name, world| {
+        let domain = world.host(host).service().and_then(ResolverService::domain);
+        domain.is_some_and(|domain| domain.label().as_str().eq_ignore_ascii_case(name))
+    },
+};

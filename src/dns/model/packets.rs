@@ -1,0 +1,52 @@
+//! Messages of DNS, LLMNR and mDNS in words.
+
+use crate::{DnsBody, DnsMessage, DnsName, DnsStatus, LLMNR_PORT, MDNS_PORT, PORT};
+use winstorm_base::figures::some_of;
+use winstorm_base::hash_bytes;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::PacketWords;
+use winstorm_sim::net::PacketHeader;
+
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+    let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
+    let (_, by) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
+    let DnsMessage { id, name, body } = DnsMessage::decode(payload)?;
+    let (label, says) = match &body {
+        DnsBody::Query => ("query", format!("a query for {name}")),
+        DnsBody::Answer(answer) => match answer.status {
+            DnsStatus::Done => (
+                "answer",
+                format!("the answer that {name} is at {}", some_of(answer.addresses.iter())),
+            ),
+            DnsStatus::NoSuchName => {
+                ("negative answer", format!("the answer that there is no {name}"))
+            }
+            DnsStatus::Refused | DnsStatus::Failed => {
+                ("failure", format!("a failure to find {name}"))
+            }
+        },
+        DnsBody::Update(addresses, _) => {
+            ("update", format!("an update of {name} to {}", some_of(addresses.iter())))
+        }
+        DnsBody::Updated(DnsStatus::Done) => {
+            ("confirmation", format!("a confirmation of an update in {name}"))
+        }
+        DnsBody::Updated(_) => ("refusal", format!("a refusal of an update in {name}")),
+    };
+    let asker = if matches!(body, DnsBody::Query | DnsBody::Update(..)) {
+        header.source
+    } else {
+        header.destination
+    };
+    Some(PacketWords {
+        about: about(&name),
+        transaction: Some(hash_bytes(format!("{asker} {id}").as_bytes())),
+        ..PacketWords::new(format!("{by} {label}"), format!("{says} ({by})"))
+    })
+}
+
+/// The objects that a name stands for: a look-up is known by its NetBIOS name.
+pub(super) fn about(name: &DnsName) -> Vec<String> {
+    let short = name.label().as_str().to_uppercase();
+    vec![name.to_string(), format!("{short}<20>"), format!("{short}<00>")]
+}

@@ -1,0 +1,174 @@
+//! Resolvers and DNS servers from the file to the world.
+
+use super::client::{ResolverService, open_ports};
+use super::plan::DnsPlanExt;
+use super::reading::read_resolver;
+use super::server::DnsService;
+use super::words::KEYS;
+use super::zones::{dns_server, names_given, note_aliases, short_names};
+use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
+use std::sync::Arc;
+use winstorm_base::figures::so_many;
+use winstorm_base::word_of;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_scenario::grammar::Brought;
+use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::{
+    Build, Explained, FaultPlan, HostRef, Plan, RawWorld, ReadPass, Setup, Words, WorldPlan,
+};
+use winstorm_wire::NameError;
+
+pub(super) struct DnsSetup;
+
+impl Setup for DnsSetup {
+    fn keys(&self) -> &'static [Brought] {
+        KEYS
+    }
+
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+        if pass != ReadPass::Settings {
+            return;
+        }
+        for (host, table) in build.first_hosts() {
+            if table.get("dns").is_some() && table.switch("dns") != Some(false) {
+                let config = Arc::new(read_resolver(build, host, table.inner("dns")));
+                build.plan.set_part_of_group(host, config);
+                build.plan.set_part_of_group(host, super::client::HOOK);
+                let (group, is_mute) =
+                    (build.plan.hosts[host.index()].group, build.plan.nbt_of(host).is_none());
+                build.plan.groups[group.index()].are_clients |= is_mute;
+            }
+            if let Some(node) = table.get("dns_server") {
+                let config = dns_server(build, host, node);
+                build.plan.set_part_of_group(host, config);
+            }
+        }
+        promise_names(&mut build.plan);
+    }
+
+    fn is_in(&self, plan: &Plan) -> bool {
+        plan.by_group()
+            .any(|(host, _)| plan.resolver_of(host).is_some() || plan.dns_server_of(host).is_some())
+    }
+
+    fn lacks(&self, plan: &Plan, needs: Needs, _: &[&FaultPlan]) -> Option<&'static str> {
+        (needs == Needs::Zones && plan.dns_servers().next().is_none())
+            .then_some("no host has a `dns_server`")
+    }
+
+    fn explain(&self, plan: &Plan, said: &mut Explained) {
+        let (words, mut servers, mut resolvers) = (Words { plan }, Vec::new(), Vec::new());
+        for (host, hosts) in plan.by_group() {
+            let who = if let [one] = hosts { &one.name } else { &plan.group_of(host).template };
+            servers.extend(
+                plan.dns_server_of(host).map(|it| vec![who.clone(), server_in_words(&words, it)]),
+            );
+            resolvers.extend(
+                plan.resolver_of(host).map(|it| vec![who.clone(), resolver_in_words(&words, it)]),
+            );
+        }
+        said.behind_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
+    }
+
+    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+        for (host, own) in raw.plan.host_refs().zip(&raw.plan.hosts) {
+            if let Some(config) = raw.plan.dns_server_of(host) {
+                raw.world.add_service(
+                    host.id(),
+                    Box::new(DnsService::new(with_replicas(raw.plan, host, config))),
+                );
+            }
+            if let Some(config) = raw.plan.resolver_of(host) {
+                open_ports(raw.world);
+                raw.world.add_service(
+                    host.id(),
+                    Box::new(ResolverService::new(config.clone(), &own.computer)),
+                );
+            }
+        }
+        Ok(())
+    }
+}
+
+fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> DnsServerConfig {
+    let mut config = config.clone();
+    for zone in &mut config.zones {
+        let is_same =
+            |it: &Zone| it.name == zone.name && it.dynamic_update && it.forwarders.is_empty();
+        let others = plan
+            .dns_servers()
+            .filter(|(other, theirs)| *other != host && theirs.zones.iter().any(is_same));
+        zone.replicas = others.map(|(other, _)| plan.hosts[other.index()].address).collect();
+    }
+    config
+}
+
+/// Tells those who judge look-ups of names that NetBIOS does not have.
+fn promise_names(plan: &mut WorldPlan) {
+    let mut given = Vec::new();
+    for (first, hosts) in plan.by_group() {
+        if let Some(config) = plan.dns_server_of(first) {
+            let all = config.zones.iter().map(|zone| &zone.records).chain([&config.global_names]);
+            given.extend(all.flat_map(|records| names_given(plan, records)));
+        }
+        let Some(config) = plan.resolver_of(first) else { continue };
+        given.extend(
+            config.hosts_file.iter().flat_map(|(name, &at)| short_names(name.as_str(), Err(at))),
+        );
+        if plan.nbt_of(first).is_none() {
+            given.extend(
+                (first.0..)
+                    .zip(hosts)
+                    .flat_map(|(host, own)| short_names(&own.computer, Ok(HostRef(host)))),
+            );
+        }
+    }
+    note_aliases(plan, &given);
+    plan.parts.of_mut().append(&mut given);
+}
+
+fn server_in_words(words: &Words<'_>, config: &DnsServerConfig) -> String {
+    let asks = |what: &str, whom: &[_]| {
+        (!whom.is_empty()).then(|| format!("asks {what}{}", words.addresses(whom)))
+    };
+    let zone = |zone: &Zone| {
+        let own = [
+            Some(so_many(zone.records.len() as u64, "record")),
+            zone.dynamic_update.then(|| "dynamic update".into()),
+            asks("WINS at ", &zone.wins.servers),
+        ];
+        let own = Vec::from_iter(own.into_iter().flatten()).join(", ");
+        format!("zone {}: {}", zone.name, asks("", &zone.forwarders).unwrap_or(own))
+    };
+    let global = Some(config.global_names.len() as u64).filter(|&count| count > 0);
+    let global = global.map(|count| format!("GlobalNames: {}", so_many(count, "record")));
+    Vec::from_iter(
+        config
+            .zones
+            .iter()
+            .map(zone)
+            .chain(global)
+            .chain(asks("for other names ", &config.forwarders)),
+    )
+    .join("\n")
+}
+
+fn resolver_in_words(words: &Words<'_>, config: &ResolverConfig) -> String {
+    let stage = |stage: Vec<NameSource>| Vec::from_iter(stage.into_iter().map(word_of)).join(" + ");
+    let order =
+        |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(stage)).join(", ");
+    let list = |names: &[DnsName]| Vec::from_iter(names.iter().map(DnsName::as_str)).join(", ");
+    let lines = [
+        ("servers", words.addresses(&config.servers)),
+        (
+            if config.profile.register { "registers in" } else { "domain" },
+            list(config.domain.as_slice()),
+        ),
+        ("searches", list(&config.search)),
+        ("hosts file:", list(&Vec::from_iter(config.hosts_file.keys().cloned()))),
+        ("socket programs:", order(false)),
+        ("file sharing:", order(true)),
+    ];
+    let said = lines.iter().filter(|(_, what)| !what.is_empty());
+    Vec::from_iter(said.map(|(key, what)| format!("{key} {what}"))).join("\n")
+}

@@ -1,0 +1,267 @@
+//! How servers and their zones are read, and changed in a step.
+
+use super::plan::DnsPlanExt;
+use super::reading::{dns_addresses, dns_name};
+use super::server::DnsService;
+use super::words::CHANGE;
+use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::some_of;
+use winstorm_netbios::nbt::model::promised::{AliasOf, Given};
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::grammar::{Kind, key};
+use winstorm_scenario::{Build, HostProfile, HostRef, Step, Word, WorldPlan, away, table_word};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// What administrators do at DNS servers.
+pub(super) static STEPS: &[Word<Step>] = &[table_word(
+    key("set_zone", Kind::Table(&CHANGE), "Changes records of a DNS zone, or its WINS record."),
+    "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use WINS forward lookup\".",
+    set_zone,
+)];
+
+type ZoneRecords = BTreeMap<DnsName, ZoneData>;
+
+pub(super) fn dns_server(build: &mut Build<'_>, host: HostRef, node: &Item) -> DnsServerConfig {
+    let (table, version) = (node.keys(), build.plan.group_of(host).profile);
+    if let Some(why) = version.lacks("DNS server").filter(|_| version != HostProfile::Samba) {
+        build.mistake(node.span, why);
+    }
+    if build.plan.hosts[host.index()].address.is_unspecified() && !build.plan.subnets.is_empty() {
+        build.mistake(node.span, "a DNS server needs an address of its own");
+    }
+    table
+        .key_span("global_names")
+        .into_iter()
+        .for_each(|span| needs_global_names(build, host, span));
+    let mut zones: Vec<Zone> = Vec::new();
+    for node in table.items("zones") {
+        match read_zone(build, host, node.keys()) {
+            Some(zone) if zones.iter().any(|other| other.name == zone.name) => {
+                build.mistake(node.span, format!("the zone `{}` is listed twice", zone.name));
+            }
+            zone => zones.extend(zone),
+        }
+    }
+    if table.items("zones").is_empty() {
+        build.no_effect(
+            table,
+            "global_names",
+            "it is asked only for names in the server's own zones",
+        );
+    }
+    DnsServerConfig {
+        zones,
+        forwarders: dns_addresses(build, table.items("forwarders")),
+        global_names: merged(
+            ZoneRecords::new(),
+            read_records(build, table.inner("global_names"), None),
+        ),
+        global_names_first: table.switch("global_names_first").unwrap_or(true),
+        block_updates: table.switch("block_updates").unwrap_or(true),
+    }
+}
+
+fn needs_global_names(build: &mut Build<'_>, host: HostRef, span: Span) {
+    let version = build.plan.group_of(host).profile;
+    if !matches!(version, HostProfile::Later(_)) {
+        build.out.refuse(
+            span,
+            format!("{version} has no GlobalNames zone"),
+            "it came with Server 2008 (cc731744)",
+        );
+    }
+}
+
+fn read_zone(build: &mut Build<'_>, host: HostRef, table: &Table) -> Option<Zone> {
+    let mut zone = Zone::new(dns_name(build, table.text("name")?, table.span("name"))?);
+    if is_global(&zone.name) {
+        build.out.refuse(
+            table.span("name"),
+            "GlobalNames is no zone like others",
+            "write `global_names` beside `zones`",
+        );
+    }
+    let takes_updates = build.plan.group_of(host).profile >= HostProfile::W2k;
+    if table.is_on("dynamic_update") && !takes_updates {
+        build.mistake(table.span("dynamic_update"), "dynamic update came with Windows 2000");
+    }
+    zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
+    zone.records =
+        merged(ZoneRecords::new(), read_records(build, table.inner("records"), Some(&zone.name)));
+    zone.ttl = table.value("ttl").unwrap_or(zone.ttl);
+    zone.forwarders = dns_addresses(build, table.items("forwarders"));
+    zone.wins.servers = build.addresses_of(table.items("wins"));
+    zone.wins.timeout = table.value("wins_timeout").unwrap_or(zone.wins.timeout);
+    zone.wins.cache = table.value("wins_cache").unwrap_or(zone.wins.cache);
+    for key in ["wins_timeout", "wins_cache"].into_iter().filter(|_| table.get("wins").is_none()) {
+        build.no_effect(table, key, "the zone has no `wins`");
+    }
+    for key in ["records", "wins", "ttl", "dynamic_update"]
+        .into_iter()
+        .filter(|_| !zone.forwarders.is_empty())
+    {
+        build.no_effect(table, key, "the zone is at its `forwarders`");
+    }
+    Some(zone)
+}
+
+/// Those of a zone, or of GlobalNames. An alias without a dot is within the zone.
+fn read_records(build: &mut Build<'_>, table: &Table, zone: Option<&DnsName>) -> ZoneRecords {
+    let whole = |name: DnsName| {
+        zone.filter(|zone| !name.is_in(zone)).and_then(|zone| name.under(zone)).unwrap_or(name)
+    };
+    let mut records = ZoneRecords::new();
+    for entry in &table.entries {
+        let Some(name) = dns_name(build, &entry.key, entry.key_span) else { continue };
+        if zone.is_none() && !name.is_short() {
+            build.mistake(entry.key_span, "GlobalNames has single labels only");
+        }
+        let node = &entry.node;
+        let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
+            None => ZoneData::Addresses(
+                node.items().iter().filter_map(|it| it.text()?.parse().ok()).collect(),
+            ),
+            Some(text) => {
+                let Some(to) = dns_name(build, text, node.span) else { continue };
+                if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
+                    build.mistake(
+                        node.span,
+                        format!("`{text}` is neither an address nor a whole name"),
+                    );
+                }
+                ZoneData::Alias(if to.is_short() { whole(to) } else { to })
+            }
+        };
+        if records.insert(whole(name), data).is_some() {
+            build.mistake(entry.key_span, "this name has a record already");
+        }
+    }
+    records
+}
+
+fn is_global(zone: &DnsName) -> bool {
+    zone.as_str() == "globalnames"
+}
+
+/// Records with these changes; one without addresses goes.
+fn merged(mut records: ZoneRecords, changes: ZoneRecords) -> ZoneRecords {
+    records.extend(changes);
+    records.retain(|_, data| *data != ZoneData::Addresses(Vec::new()));
+    records
+}
+
+fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let servers = build.host_set(table.get("server")?);
+    let zone = dns_name(build, table.text("zone")?, table.span("zone"))?;
+    let zone = Some(zone).filter(|zone| !is_global(zone));
+    for &server in &servers {
+        let name = build.plan.name_of(server).to_string();
+        match (build.plan.dns_server_of(server), &zone) {
+            (None, _) => {
+                build.mistake(table.span("server"), format!("`{name}` has no `dns_server`"))
+            }
+            (Some(_), None) => needs_global_names(build, server, table.span("zone")),
+            (Some(config), Some(zone))
+                if config.zones.iter().any(|it| it.name == *zone && it.forwarders.is_empty()) => {}
+            (Some(_), Some(zone)) => {
+                build.mistake(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
+            }
+        }
+    }
+    let records = read_records(build, table.inner("records"), zone.as_ref());
+    let wins = table.get("wins").map(|node| build.addresses_of(node.items()));
+    let mut changes =
+        Vec::from_iter(records.iter().map(|(name, data)| format!("{name} {}", in_words(data))));
+    match &wins {
+        Some(_) if zone.is_none() => {
+            build.mistake(table.span("wins"), "GlobalNames has no WINS record")
+        }
+        Some(all) if all.is_empty() => changes.push("no WINS record".into()),
+        Some(all) => changes.push(format!("a WINS record for {}", build.words().addresses(all))),
+        None if table.get("records").is_none() => {
+            build.out.refuse(table.span("zone"), "this changes nothing", "add `records` or `wins`")
+        }
+        None => {}
+    }
+    let changes = some_of(changes.iter());
+    let says =
+        format!("{}: zone {}: {changes}", build.words().hosts(&servers), table.text("zone")?);
+    let given = names_given(&build.plan, &records);
+    note_aliases(&mut build.plan, &given);
+    let step = Step::at_each(&servers, says, away, move |host, stage| {
+        let change = |config: &mut DnsServerConfig| {
+            let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
+                Some(own) => {
+                    wins.iter().for_each(|wins| own.wins.servers.clone_from(wins));
+                    &mut own.records
+                }
+                None => &mut config.global_names,
+            };
+            *own = merged(std::mem::take(own), records.clone());
+        };
+        if away(host, stage.world).is_none() {
+            stage.world.with(host.id(), stage.sched, |it: &mut DnsService, _| {
+                change(&mut it.machine.config)
+            });
+        }
+    });
+    Some(given.into_iter().fold(step, Step::tells))
+}
+
+/// What follows a record's name.
+pub(super) fn in_words(data: &ZoneData) -> String {
+    match data {
+        ZoneData::Alias(to) => format!("is an alias of {to}"),
+        ZoneData::Addresses(all) if all.is_empty() => "is deleted".into(),
+        ZoneData::Addresses(all) => format!("is at {}", some_of(all.iter())),
+        ZoneData::Registered(all, _) => format!("has registered {}", some_of(all.iter())),
+    }
+}
+
+/// The short names that records give to addresses: who is sent there is right, as with a static mapping.
+pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given> {
+    /// Aliases are followed so far.
+    const DEPTH: usize = 8;
+    let zones = Vec::from_iter(plan.dns_servers().flat_map(|(_, config)| &config.zones));
+    let find = |name: &DnsName| {
+        records.get(name).or_else(|| zones.iter().find_map(|zone| zone.records.get(name)))
+    };
+    let mut given = Vec::new();
+    for (name, data) in records {
+        let chain = std::iter::successors(Some(data), |data| {
+            if let ZoneData::Alias(to) = data { find(to) } else { None }
+        });
+        let holders = match chain.take(DEPTH).last().unwrap_or(data) {
+            ZoneData::Addresses(all) | ZoneData::Registered(all, _) => {
+                all.iter().copied().map(Err).collect()
+            }
+            ZoneData::Alias(to) => {
+                let computer = to.label().as_str().to_uppercase();
+                Vec::from_iter(
+                    plan.host_refs()
+                        .filter(|it| plan.hosts[it.index()].computer == computer)
+                        .map(Ok),
+                )
+            }
+        };
+        given.extend(
+            holders.into_iter().flat_map(|holder| short_names(name.label().as_str(), holder)),
+        );
+    }
+    given
+}
+
+/// A name that DNS gives to a host stands in no table of NetBT.
+pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[Given]) {
+    plan.parts
+        .of_mut()
+        .extend(given.iter().filter_map(|Given(name, _, by)| Some(AliasOf(*name, by.ok()?))));
+}
+
+/// The two NetBIOS names that DNS can stand in for.
+pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<Given> {
+    let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new(label, suffix));
+    names.into_iter().flatten().map(|name| Given(name, false, holder)).collect()
+}

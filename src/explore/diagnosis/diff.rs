@@ -1,0 +1,124 @@
+//! The nearest run that passes, and where the failing one parts from it.
+//!
+//! Nearest is the same seed with one fault less, the latest first: the two runs are one up to that moment.
+//! Failing that, it is the seed whose faults are most alike. Two seeds differ in every millisecond, so what
+//! is compared is who does what how often, of that which the failure is about.
+
+use super::case::{Inquest, InquestError, without};
+use super::chronicle::Suspect;
+use super::reasons::{moments, without_figures};
+use crate::run::RunOptions;
+use std::collections::{BTreeMap, VecDeque};
+use winstorm_base::SimDuration;
+use winstorm_scenario::metrics::{NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
+
+/// Events that the search among faults may take, and that among seeds; and how many runs each has all the
+/// same.
+const SEARCH_EVENTS: u64 = 30_000_000;
+const SEARCH_RUNS: (usize, usize) = (2, 100);
+
+/// The nearest of so many passing seeds is taken.
+const SEEDS_COMPARED: usize = 8;
+
+/// What comes so much earlier or later is the same thing, shifted.
+const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
+
+impl Inquest<'_> {
+    /// The nearest run that passes, or what was tried in vain.
+    ///
+    /// # Errors
+    /// [`InquestError`].
+    pub fn nearest(&self) -> Result<Result<NearRun, NonePasses>, InquestError> {
+        let runs = self.runs_within(SEARCH_EVENTS).clamp(SEARCH_RUNS.0, SEARCH_RUNS.1);
+        let begun =
+            self.result.faults.partition_point(|span| span.from <= self.breach.at.as_secs_f64());
+        for occurrence in (0..begun).rev().take(runs) {
+            if self.again(without(Suspect::Fault(occurrence)))?.verdict() == Verdict::Pass {
+                return Ok(Ok(NearRun::WithoutFault(occurrence)));
+            }
+        }
+        let mut passing = Vec::new();
+        for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
+            let other = self.again(options_of(NearRun::Seed(seed)))?;
+            passing
+                .extend((other.verdict() == Verdict::Pass).then(|| (self.distance(&other), seed)));
+            if passing.len() == SEEDS_COMPARED {
+                break;
+            }
+        }
+        let nearest = passing.into_iter().min().map(|(_, seed)| NearRun::Seed(seed));
+        Ok(nearest.ok_or(NonePasses { faults: begun.min(runs), seeds: runs }))
+    }
+
+    /// How many faults before the failure only one of the two runs has.
+    fn distance(&self, other: &RunResult) -> u32 {
+        let mut balance: BTreeMap<String, i32> = BTreeMap::new();
+        for (run, sign) in [(self.result, 1), (other, -1)] {
+            let before = run.faults.iter().filter(|span| span.from <= self.breach.at.as_secs_f64());
+            before.for_each(|span| *balance.entry(span.title()).or_default() += sign);
+        }
+        balance.into_values().map(i32::unsigned_abs).sum()
+    }
+
+    /// Where the failing run parts from another, up to the failure.
+    ///
+    /// # Errors
+    /// [`InquestError`].
+    pub fn diff(&self, other: NearRun) -> Result<Parting, InquestError> {
+        let (at, chronicle, focus) = self.scene()?;
+        let verdict = self.again(options_of(other))?.verdict();
+        let ours = moments(&chronicle, &focus);
+        let theirs = moments(&self.chronicle(at, options_of(other))?, &focus);
+        Ok(Parting {
+            failure: self.failure.clone(),
+            at,
+            other,
+            verdict,
+            rows: side_by_side(ours, theirs, other),
+        })
+    }
+}
+
+fn options_of(other: NearRun) -> RunOptions<'static> {
+    match other {
+        NearRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
+        NearRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
+    }
+}
+
+/// Pairs what both runs do, and puts all in the order of time, from the last pair before the first
+/// difference.
+fn side_by_side(
+    ours: Vec<Reason>,
+    theirs: Vec<Reason>,
+    other: NearRun,
+) -> Vec<[Option<Reason>; 2]> {
+    let mut rows: Vec<[Option<Reason>; 2]> =
+        ours.into_iter().map(|reason| [Some(reason), None]).collect();
+    let mut left = theirs;
+    // First what is the same to the nanosecond, so that a fault that is missing is not paired with its next
+    // time. Only with another seed may the same thing come at any time.
+    let any = matches!(other, NearRun::Seed(_)).then_some(u64::MAX);
+    for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
+        let key = |it: &Reason| (it.who.clone(), without_figures(&it.says));
+        let mut open: BTreeMap<_, VecDeque<(u64, usize)>> = BTreeMap::new();
+        for (place, row) in rows.iter().enumerate() {
+            if let [Some(reason), None] = row {
+                open.entry(key(reason)).or_default().push_back((reason.at.0, place));
+            }
+        }
+        left.retain(|reason| {
+            let Some(twins) = open.get_mut(&key(reason)) else { return true };
+            twins
+                .drain(..twins.partition_point(|twin| twin.0.saturating_add(within) < reason.at.0));
+            let is_near = twins.front().is_some_and(|twin| twin.0.abs_diff(reason.at.0) <= within);
+            let twin = if is_near { twins.pop_front() } else { None };
+            twin.inspect(|twin| rows[twin.1][1] = Some(reason.clone())).is_none()
+        });
+    }
+    rows.extend(left.into_iter().map(|reason| [None, Some(reason)]));
+    rows.sort_by_key(|row| row.iter().flatten().next().map(|reason| reason.at));
+    let first = rows.iter().position(|row| row.contains(&None));
+    let first = first.or_else(|| rows.iter().position(|row| row[0] != row[1]));
+    rows.split_off(first.map_or(rows.len(), |first| first.saturating_sub(1)))
+}

@@ -1,0 +1,170 @@
+//! What a failure is about, and how near to that each thing is that happened.
+//!
+//! No condition has to say so: hosts and objects have one name everywhere, so those that the words of a
+//! failure mention are its subject.
+
+use super::case::Inquest;
+use super::chronicle::{Chronicle, Deed};
+use std::collections::BTreeSet;
+use winstorm_base::{ActorId, SimTime};
+use winstorm_scenario::metrics::{IncidentKind, Letter, mentions};
+
+/// So many of the latest deeds about the objects say who else is involved.
+const INVOLVING_DEEDS: usize = 12;
+
+/// How near to a failure something is.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Nearness {
+    /// It is about the whole of a host that had to do with the failure's objects or hosts.
+    Involved,
+    /// It is about the whole of a host that the failure names.
+    Host,
+    /// It is about an object that the failure names.
+    Object,
+    /// And such a host did it, or got it.
+    Both,
+}
+
+pub(super) struct Focus {
+    /// The failure in words, and when it was.
+    pub what: String,
+    pub at: SimTime,
+    /// The beginnings of the words in which an expectation says what it wants.
+    topics: BTreeSet<String>,
+    objects: Vec<String>,
+    hosts: BTreeSet<ActorId>,
+    involved: BTreeSet<ActorId>,
+    /// Hosts that have called for an involved one in vain since the last deed about the objects, and when
+    /// that was. It is for them to act, so what they do instead is the reason that nothing happens.
+    survivors: (BTreeSet<ActorId>, SimTime),
+}
+
+impl Focus {
+    pub fn of(case: &Inquest<'_>, (at, what): (SimTime, &str), chronicle: &Chronicle) -> Focus {
+        let condition = case.expectation().map_or("", |expect| &expect.condition.says);
+        let of_hosts =
+            chronicle.deeds.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
+        let known: BTreeSet<&String> = of_hosts.flat_map(|deed| &deed.incident.about).collect();
+        // What was found is nearer than what was asked for, which may be of all hosts.
+        let objects = [what, condition].into_iter().map(|text| {
+            Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
+        });
+        let hosts = [what, condition].into_iter().map(|text| {
+            let named = case.plan.host_refs().filter(|&host| {
+                [case.plan.name_of(host), &case.plan.group_of(host).template]
+                    .iter()
+                    .any(|name| mentions(text, name))
+            });
+            BTreeSet::from_iter(named.map(|host| ActorId(host.0)))
+        });
+        let mut focus = Focus {
+            objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
+            hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
+            topics: stems(condition)
+                .filter(|_| case.breach.rule.is_none())
+                .map(String::from)
+                .collect(),
+            involved: BTreeSet::new(),
+            survivors: (BTreeSet::new(), at),
+            what: what.into(),
+            at,
+        };
+        if focus.objects.is_empty() {
+            // Then it is about what the message was about by which it broke.
+            let mut last = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at == at);
+            let prompt = last.find_map(|deed| {
+                chronicle.prompted_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
+            });
+            focus.objects.extend(prompt.iter().flat_map(|message| message.incident.about.clone()));
+        }
+        let near = chronicle
+            .deeds
+            .iter()
+            .rev()
+            .filter(|deed| focus.nearness(deed) >= Some(Nearness::Object));
+        let quiet = near.clone().next().map_or(at, |deed| deed.incident.at);
+        focus.involved = near.take(INVOLVING_DEEDS).flat_map(parties).collect();
+        let since = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at > quiet);
+        let is_in_vain = |it: &Letter| {
+            !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
+        };
+        let calls = since.filter(|deed| {
+            deed.incident.about.is_empty() && deed.letter.as_ref().is_some_and(is_in_vain)
+        });
+        focus.survivors = (calls.map(|deed| deed.incident.actor).collect(), quiet);
+        focus
+    }
+
+    /// Whether a deed speaks of what was expected: of an election, a datagram, event 1148.
+    pub fn is_on_topic(&self, deed: &Deed) -> bool {
+        self.objects.is_empty() && stems(&deed.incident.says).any(|stem| self.topics.contains(stem))
+    }
+
+    /// Whether the failure names this host.
+    pub fn names(&self, host: ActorId) -> bool {
+        self.hosts.contains(&host)
+    }
+
+    /// `None` for what has nothing to do with it.
+    pub fn nearness(&self, deed: &Deed) -> Option<Nearness> {
+        let incident = &deed.incident;
+        let is_named = parties(deed).any(|party| self.hosts.contains(&party));
+        let is_about = |object: &String| match incident.about.is_empty() {
+            true => mentions(&incident.says, object),
+            false => incident.about.contains(object),
+        };
+        let is_whole = incident.about.is_empty() || self.objects.is_empty();
+        match self.objects.iter().any(is_about) {
+            true if is_named => Some(Nearness::Both),
+            true => Some(Nearness::Object),
+            false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
+                // A host has many names and files; most have nothing to do with it.
+                Some(if incident.about.is_empty() { Nearness::Object } else { Nearness::Host })
+            }
+            false if is_whole && is_named => Some(Nearness::Host),
+            false => {
+                let survives =
+                    self.survivors.0.contains(&incident.actor) && incident.at > self.survivors.1;
+                (survives || is_whole && self.involved.contains(&incident.actor))
+                    .then_some(Nearness::Involved)
+            }
+        }
+    }
+
+    /// Whether a fault hits a host that the failure names, or a step names one of its objects.
+    pub fn is_hit_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+        let is_victim =
+            |&host: &ActorId| deed.incident.about.iter().any(|it| it == chronicle.name(host));
+        self.hosts.iter().any(is_victim)
+            || self.objects.iter().any(|it| mentions(&deed.incident.says, it))
+    }
+
+    /// Whether a fault or step touches hosts or objects of the failure, or may have: one without victims hits
+    /// the network.
+    pub fn is_touched_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+        let incident = &deed.incident;
+        let hosts = self.hosts.iter().chain(&self.involved).map(|&host| chronicle.name(host));
+        let mut names = hosts.chain(self.objects.iter().map(String::as_str));
+        incident.kind == IncidentKind::Fault && incident.about.is_empty()
+            || names.any(|name| {
+                mentions(&incident.says, name) || incident.about.iter().any(|it| it == name)
+            })
+    }
+}
+
+/// Who did it, and who got it or should have.
+fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
+    let others = deed.letter.iter().flat_map(|letter| {
+        let missed = letter.lost.iter().filter_map(|lost| lost.1);
+        letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
+    });
+    others.chain([deed.incident.actor])
+}
+
+/// The beginnings of long words and of long numbers; short ones are in every sentence.
+fn stems(text: &str) -> impl Iterator<Item = &str> {
+    text.split(' ').filter_map(|word| {
+        let number = word.get(..4).filter(|stem| stem.bytes().all(|c| c.is_ascii_digit()));
+        number.or(word.get(..7).filter(|stem| stem.bytes().all(|c| c.is_ascii_lowercase())))
+    })
+}

@@ -1,0 +1,264 @@
+//! What led to a failure.
+//!
+//! The run is repeated in words. Of what hosts did, that is kept which is about the hosts and objects of the
+//! failure; which of it says most is a judgement, by kind, nearness and age. Whether a fault or step is to
+//! blame is none: the run is repeated without it.
+
+use super::case::{Inquest, InquestError, without};
+use super::chronicle::{Chronicle, Deed, Suspect};
+use super::focus::Focus;
+use super::reasons::{Clue, clues, is_lost, without_figures};
+use crate::run::RunOptions;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use winstorm_base::figures::duration;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{Breach, Expected, Explanation, IncidentKind, Reason, Verdict};
+use winstorm_scenario::{Choose, How};
+
+/// Reasons in the short answer, and in the usual one.
+const BRIEF: usize = 3;
+const CHAIN: usize = 14;
+
+/// Events that all runs without a fault or step may take together, and how many such runs there are at most.
+const TRIAL_EVENTS: u64 = 4_000_000;
+const TRIALS_MAX: usize = 16;
+
+/// Rows of the message diagram before the failure, and on either side of a reason.
+const ROWS_BEFORE: usize = 3_000;
+const ROWS_AROUND: usize = 60;
+
+/// A failure that comes this much later is another one.
+const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
+
+/// Weights of faults and steps, beside those of what hosts did.
+const NEEDED: i32 = 100;
+const TOUCHING: i32 = 9;
+const ASIDE: i32 = -100;
+
+impl Inquest<'_> {
+    /// What led to the failure.
+    ///
+    /// # Errors
+    /// [`InquestError`].
+    pub fn why(&self) -> Result<Explanation, InquestError> {
+        let (at, chronicle, focus) = self.scene()?;
+        let mut remarks = Vec::new();
+        let mut clues = clues(&chronicle, &focus);
+        let suspects = self.suspects(&chronicle, &focus, &mut remarks)?;
+        if chronicle.from > SimTime::ZERO {
+            let from = chronicle.from;
+            remarks.push(format!(
+                "the run is large: before {from} only faults and steps were looked at"
+            ));
+        }
+        // The short answer ends with what set it all off: a fault rather than a step, and the latest.
+        let is_fault = |clue: &Clue| clue.reason.who == "fault";
+        let root = suspects
+            .iter()
+            .filter(|it| it.weight > ASIDE)
+            .max_by_key(|it| (it.weight, is_fault(it), it.place));
+        if let Some(lost) = root.and_then(|root| self.stopped_by(root, &mut clues, &chronicle)) {
+            lost.weight = NEEDED;
+        }
+        let waiting = self.waiting(at);
+        let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
+        let told = |mut chosen: Vec<&Clue>| {
+            chosen.sort_by_key(|clue| Reverse(clue.place));
+            chosen.dedup_by_key(|clue| clue.place);
+            Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
+        };
+        clues.sort_by_key(|clue| Reverse((clue.weight, clue.reason.at, clue.reason.says.len())));
+        let brief = told(weightiest(&clues, room).chain(root).collect());
+        let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
+        let chain = told(weightiest(&clues, CHAIN - BRIEF).chain(needed).collect());
+        let all = told(clues.iter().chain(&suspects).collect());
+        let around = weightiest(&clues, CHAIN - BRIEF)
+            .map(|clue| chronicle.excerpt(clue.place, ROWS_AROUND, ROWS_AROUND));
+        let excerpts = around
+            .chain([chronicle.excerpt(chronicle.deeds.len(), ROWS_BEFORE, 0)])
+            .flatten()
+            .collect();
+        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks, excerpts })
+    }
+
+    /// The last message that was lost while a needed fault of the network lasted: such a fault does nothing
+    /// else. A rule has to hold whatever is lost, so that is no reason for its breach.
+    fn stopped_by<'c>(
+        &self,
+        root: &Clue,
+        clues: &'c mut [Clue],
+        chronicle: &Chronicle,
+    ) -> Option<&'c mut Clue> {
+        let Suspect::Fault(occurrence) = chronicle.deeds[root.place].suspect? else { return None };
+        let span = &self.result.faults[occurrence];
+        let explains = root.weight >= NEEDED && span.hit.is_empty() && self.breach.rule.is_none();
+        let mut during = clues
+            .iter_mut()
+            .filter(|it| (span.from..=span.until).contains(&it.reason.at.as_secs_f64()));
+        during.find(|clue| explains && is_lost(&chronicle.deeds[clue.place]))
+    }
+
+    /// When it broke, all that happened until then, and what of that it is about.
+    pub(super) fn scene(&self) -> Result<(SimTime, Chronicle, Focus), InquestError> {
+        let at = self.moment()?;
+        let chronicle = self.chronicle(at, RunOptions::default())?;
+        let mut what = self.breach.what.clone();
+        if at < self.breach.at {
+            // A measure names nobody: it is about what has just ended.
+            let last = chronicle.deeds.iter().rfind(|deed| deed.letter.is_none());
+            what.extend(
+                last.map(|deed| format!(" {} {}", chronicle.who(deed), deed.incident.says)),
+            );
+        }
+        let focus = Focus::of(self, (at, &what), &chronicle);
+        Ok((at, chronicle, focus))
+    }
+
+    /// A measure is judged when the run ends. If it cannot fall, it broke at the end of the shortest run that
+    /// fails by it.
+    fn moment(&self) -> Result<SimTime, InquestError> {
+        const PRECISION: u64 = SimDuration::from_millis(1).0;
+        let (mut sound, mut broken) = (0, self.breach.at.0);
+        let fails_by = |until| -> Result<bool, InquestError> {
+            let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
+            Ok(self.breach_of(&self.again(options)?).is_some())
+        };
+        let is_measure =
+            self.expectation().is_some_and(|it| matches!(it.condition.how, How::Measure(_)));
+        if is_measure
+            && self.runs_within(TRIAL_EVENTS) >= TRIALS_MAX
+            && fails_by(broken.saturating_sub(1))?
+        {
+            while broken - sound > PRECISION {
+                let middle = sound.midpoint(broken);
+                *(if fails_by(middle)? { &mut broken } else { &mut sound }) = middle;
+            }
+        }
+        Ok(SimTime(broken))
+    }
+
+    /// What a goal was waiting for.
+    fn waiting(&self, at: SimTime) -> Option<Reason> {
+        let is_goal = matches!(self.failure.kind, Expected::Goal | Expected::Reach);
+        let wanted = &self.expectation().filter(|_| is_goal)?.condition.says;
+        let mut says = format!("is waiting for this: {wanted}");
+        says.extend(
+            (!self.failure.detail.contains(&self.breach.what))
+                .then(|| format!("; but {}", self.breach.what)),
+        );
+        Some(Reason { at, who: "the goal".into(), says })
+    }
+
+    /// Faults and steps before the failure, with what comes of a run without each.
+    fn suspects(
+        &self,
+        chronicle: &Chronicle,
+        focus: &Focus,
+        remarks: &mut Vec<String>,
+    ) -> Result<Vec<Clue>, InquestError> {
+        let deeds = chronicle.deeds.iter().enumerate().rev();
+        let mut all: Vec<_> =
+            deeds.filter_map(|(place, deed)| Some((place, deed, deed.suspect?))).collect();
+        all.sort_by_cached_key(|(_, deed, _)| !focus.is_touched_by(deed, chronicle));
+        let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
+        let is_soon = |other: &Breach| other.at <= self.breach.at + SAME_WITHIN;
+        let is_alike =
+            |other: &Breach| without_figures(&other.what) == without_figures(&self.breach.what);
+        let has_faults = all.iter().any(|(_, deed, _)| deed.incident.kind == IncidentKind::Fault);
+        let peace = RunOptions {
+            skipped: (0..self.result.faults.len()).collect(),
+            ..RunOptions::default()
+        };
+        let in_peace = has_faults
+            && trials > 0
+            && self
+                .breach_of(&self.again(peace)?)
+                .is_some_and(|other| is_soon(other) && is_alike(other));
+        let mut clues = Vec::new();
+        for (n, &(place, deed, suspect)) in all.iter().enumerate() {
+            let trial = (n < trials).then(|| self.again(without(suspect))).transpose()?;
+            let (is_fault, hits) =
+                (deed.incident.kind == IncidentKind::Fault, focus.is_hit_by(deed, chronicle));
+            let may_be =
+                if is_fault { focus.is_touched_by(deed, chronicle) && !in_peace } else { hits };
+            let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
+            let is_open = same.is_some_and(|it| it.verdict == Verdict::NotJudged);
+            let is_in_vain =
+                matches!(suspect, Suspect::Fault(n) if self.result.faults[n].is_in_vain);
+            let guess = if may_be && !is_in_vain { TOUCHING } else { ASIDE };
+            let needed = NEEDED + 2 * i32::from(is_fault && hits);
+            let (weight, outcome) = match trial.as_ref().map(|trial| self.breach_of(trial)) {
+                None => (guess, String::new()),
+                Some(None) if is_open => {
+                    (guess - 1, "; without it there is nothing to judge".into())
+                }
+                Some(None) => (
+                    needed + if is_fault { 3 } else { 1 },
+                    "; without it this does not fail".into(),
+                ),
+                Some(Some(other)) if !is_soon(other) => {
+                    (needed, format!("; without it this fails only at {}", other.at))
+                }
+                Some(Some(other)) if !is_alike(other) => {
+                    (TOUCHING + 1, "; without it this fails in another way".into())
+                }
+                Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
+            };
+            let says = self.suspect_in_words(deed, suspect) + &outcome;
+            let reason = Reason { at: deed.incident.at, who: chronicle.who(deed).into(), says };
+            clues.push(Clue {
+                reason,
+                place,
+                shape: String::new(),
+                likeness: String::new(),
+                weight,
+            });
+        }
+        if self.breach.at == SimTime::ZERO {
+            remarks.push("it is so from the start, before any host has done anything".into());
+        } else if !has_faults {
+            remarks.push("no fault had begun when it broke".into());
+        } else if in_peace {
+            remarks.push("it fails in the same way without any fault".into());
+        }
+        if all.len() > trials {
+            remarks.push(format!(
+                "faults and steps before it: {}; taken out on trial: {trials}",
+                all.len()
+            ));
+        }
+        Ok(clues)
+    }
+
+    /// A fault with its victims and its length, or a step.
+    fn suspect_in_words(&self, deed: &Deed, suspect: Suspect) -> String {
+        let Suspect::Fault(occurrence) = suspect else { return deed.incident.says.clone() };
+        let span = &self.result.faults[occurrence];
+        let fault =
+            self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);
+        let does = fault.map_or(span.name.as_str(), |fault| &fault.says);
+        let is_chosen =
+            fault.and_then(|fault| fault.hosts.as_ref()).is_some_and(|it| it.choose != Choose::All);
+        let hit = if is_chosen || !does.contains(&span.hit) {
+            format!(" ({})", span.hit)
+        } else {
+            String::new()
+        };
+        let length = match span.until - span.from {
+            _ if span.until >= self.result.sim_time.as_secs_f64() => ", to the end".into(),
+            0.0 => String::new(),
+            length => format!(", for {}", duration(length)),
+        };
+        format!("{does}{hit}{length}")
+    }
+}
+
+/// The first so many that are no repetitions of each other, and one of all that a host does at once.
+fn weightiest<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
+    let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
+    let is_new = move |clue: &&'a Clue| {
+        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.likeness)
+    };
+    clues.iter().filter(is_new).take(count)
+}

@@ -1,0 +1,43 @@
+//! Running scenarios: a plan becomes a world with its faults, workloads and operators as actors; what
+//! happens is measured and judged; one seed runs once, or twice to prove that it is reproducible; a sweep
+//! runs many, on as many threads as wanted.
+
+mod damage;
+mod diagnosis;
+mod director;
+mod each_entry;
+mod exports;
+mod faults;
+mod fingerprint;
+mod impact;
+mod judge;
+mod lanes;
+mod measuring;
+mod narration;
+mod pool;
+mod probes;
+mod run;
+mod shrink;
+mod signal;
+mod state;
+mod swarm;
+mod sweep;
+mod tallies;
+mod timeline;
+mod tracer;
+mod watch;
+mod watchers;
+mod world_builder;
+
+pub use diagnosis::{ExcerptTaker, Inquest, InquestError};
+pub use each_entry::{Missed, WithoutEach, without_each_entry};
+pub use exports::exports;
+pub use fingerprint::{FaultPhase, Fingerprint};
+pub use narration::packet_in_words;
+pub use pool::{on_threads, threads};
+pub use run::{RunOptions, first_difference, run};
+pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink};
+pub use state::state;
+pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};
+pub use tracer::{TraceLine, Tracer};
+pub use world_builder::BuildError;

@@ -1,0 +1,122 @@
+//! From a plan to a world: every part of the plan becomes a part of the network or a host.
+
+use thiserror::Error;
+use winstorm_base::Streams;
+use winstorm_registry::Registry;
+use winstorm_scenario::{HostPlan, HostRef, LinkPlan, Places, Plan, RawWorld, RouterPlan};
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::net::{Network, TopologyError};
+use winstorm_sim::{HostSpec, SystemSpec, World};
+use winstorm_wire::NameError;
+
+/// Why a plan cannot be built. The loader has checked all of it, so this is a fault of the program.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum BuildError {
+    /// The network refuses a part.
+    #[error("{name}: {error}")]
+    Network {
+        /// The subnet, router, link or host.
+        name: String,
+        /// Why.
+        error: TopologyError,
+    },
+    /// A computer's or domain's name is no NetBIOS name.
+    #[error(transparent)]
+    Name(#[from] NameError),
+}
+
+/// A world ready to run.
+pub(super) struct Built {
+    pub kernel: Kernel,
+    pub world: World,
+    pub places: Places,
+    /// Names of all actors, for traces and digests.
+    pub actor_names: Vec<String>,
+}
+
+pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> {
+    let mut kernel = Kernel::new();
+    let mut actor_names = Vec::new();
+    let mut actor = |kernel: &mut Kernel, name: String| {
+        actor_names.push(name);
+        kernel.add_actor()
+    };
+    for host in &plan.hosts {
+        actor(&mut kernel, host.name.clone());
+    }
+    let mut net = Network::new(streams);
+    for subnet in &plan.subnets {
+        let actor = actor(&mut kernel, format!("subnet {}", subnet.name));
+        net.add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
+            .map_err(failed(&subnet.name))?;
+    }
+    for RouterPlan { name, attached, config, .. } in &plan.routers {
+        let actor = actor(&mut kernel, format!("router {name}"));
+        net.add_router(name, actor, attached, *config).map_err(failed(name))?;
+    }
+    for LinkPlan { name, ends: [a, b], medium } in &plan.links {
+        net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
+    }
+    let fault_actors =
+        plan.faults.iter().map(|f| actor(&mut kernel, format!("fault {}", f.label))).collect();
+    let workload_actors =
+        plan.workloads.iter().map(|w| actor(&mut kernel, format!("workload {}", w.name))).collect();
+    let operator = actor(&mut kernel, "operator".into());
+    net.start(&mut kernel);
+    let mut world = World::new(net, streams);
+    for host in &plan.hosts {
+        world.add_host(machine(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
+    }
+    let raw = &mut RawWorld {
+        plan,
+        world: &mut world,
+        sched: &mut kernel,
+        actor_names: &mut actor_names,
+    };
+    install(plan, true, raw);
+    plan.plugins().setups().try_for_each(|setup| setup.install(raw))?;
+    install(plan, false, raw);
+    for host in plan.host_refs().filter(|&host| plan.has_registry(host)) {
+        let name = plan.name_of(host);
+        raw.world.install(host.id(), system(plan, host), name, raw.sched).map_err(failed(name))?;
+    }
+    plan.plugins().setups().for_each(|setup| setup.join(raw));
+    let places = Places { fault_actors, workload_actors, operator };
+    Ok(Built { kernel, world, places, actor_names })
+}
+
+fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
+    move |error| BuildError::Network { name: name.to_string(), error }
+}
+
+/// Installs the services that start first, or the others.
+fn install(plan: &Plan, first: bool, raw: &mut RawWorld<'_>) {
+    for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
+        one.hosts.iter().for_each(|&host| (one.what.install)(plan, host, raw.world, raw.sched));
+    }
+}
+
+/// A host in its place, with its clock.
+fn machine(plan: &Plan, host: &HostPlan, streams: Streams) -> HostSpec {
+    let clock = plan.groups[host.group.index()].clock;
+    let mut stream = streams.stream(&format!("host/{}/clock", host.name));
+    let offset = signed(&mut stream, clock.offset_ns);
+    let drift = signed(&mut stream, clock.drift_ppb).clamp(i32::MIN.into(), i32::MAX.into()) as i32;
+    let epoch = i64::try_from(plan.epoch_unix_s.saturating_mul(1_000_000_000)).unwrap_or(i64::MAX);
+    let clock = (epoch.saturating_add(offset), drift);
+    HostSpec { subnet: host.subnet, address: host.address, clock }
+}
+
+/// Its further adapters, its registry and its programs.
+fn system(plan: &Plan, host: HostRef) -> SystemSpec {
+    let (group, mut registry) = (plan.group_of(host), Registry::with_hives());
+    for file in &group.registry {
+        registry.apply(&file.contents);
+    }
+    let interfaces = plan.hosts[host.index()].interfaces.clone();
+    SystemSpec { interfaces, registry, programs: group.programs.clone(), disk: group.disk }
+}
+
+fn signed(stream: &mut winstorm_base::Stream, (low, high): (i64, i64)) -> i64 {
+    low.saturating_add(stream.between(0, high.saturating_sub(low).max(0) as u64) as i64)
+}

@@ -1,0 +1,177 @@
+//! The audit for programs and spreadsheets: nothing is cut. `docs/audit.md` describes keys and columns.
+
+use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
+use crate::traffic::SeenAnswers;
+use serde_json::{Value, json};
+use std::net::Ipv4Addr;
+use winstorm_base::csv_row;
+
+const CLIENT_COLUMNS: [&str; 12] = [
+    "address",
+    "computer",
+    "system",
+    "node_type",
+    "standing",
+    "wins_servers",
+    "wins_servers_by_dhcp",
+    "registrations",
+    "refreshes",
+    "releases",
+    "broadcasts",
+    "needed_by",
+];
+const QUESTION_COLUMNS: [&str; 11] = [
+    "name",
+    "verdict",
+    "depends",
+    "noise_rule",
+    "lookups",
+    "packets",
+    "wins",
+    "dns",
+    "broadcast",
+    "llmnr",
+    "mdns",
+];
+
+impl WinsAudit<'_> {
+    /// Gives one JSON object in pieces, and the end of its line.
+    pub fn json(&self, out: &mut dyn FnMut(&str)) {
+        out(&opened(&self.summary(), "todo"));
+        for (at, task) in self.tasks().enumerate() {
+            out(&format!("{}{}", comma(at), json!(task)));
+        }
+        out("],\"clients\":[");
+        for (at, client) in self.clients.iter().enumerate() {
+            out(&format!("{}{}", comma(at), opened(&client_json(client), "questions")));
+            for (at, question) in client.questions.iter().enumerate() {
+                out(&format!("{}{}", comma(at), self.question_json(question)));
+            }
+            out("]}");
+        }
+        out("]}\n");
+    }
+
+    /// Gives the rows of a table: one a client and name, and one for a client that asked for none. Returns
+    /// the notes, which have no place in it.
+    pub fn csv(&self, out: &mut dyn FnMut(&str)) -> Vec<String> {
+        let mut row = |left: &[String], right: &[String]| {
+            let mut line = String::new();
+            csv_row(&mut line, left.iter().chain(right));
+            out(&line);
+        };
+        row(&CLIENT_COLUMNS.map(String::from), &QUESTION_COLUMNS.map(String::from));
+        for client in &self.clients {
+            let about = client_json(client);
+            let left = CLIENT_COLUMNS.map(|key| cell(&about[key]));
+            let questions = client.questions.iter().map(|question| self.question_json(question));
+            for question in questions.chain(client.questions.is_empty().then_some(Value::Null)) {
+                row(&left, &QUESTION_COLUMNS.map(|key| cell(&question[key])));
+            }
+        }
+        self.notes()
+    }
+
+    fn summary(&self) -> Value {
+        let files = self.seen.files.iter().map(|file| {
+            json!({
+                "name": file.name, "packets": file.packets, "port_137": file.name_packets,
+                "port_53": file.dns_packets, "duplicates": file.duplicates,
+            })
+        });
+        let servers = self.seen.servers.iter().map(|(address, server)| {
+            let pulled = self.seen.partners.keys().filter(|(puller, _)| puller == address);
+            json!({
+                "address": address, "clients": self.clients_of(*address), "requests": server.requests,
+                "answers": server.answers, "pulls_from": Vec::from_iter(pulled.map(|(_, source)| source)),
+            })
+        });
+        let noise = self.noise().into_iter().map(|(rule, count)| {
+            let (name, why) = rule.words();
+            json!({ "rule": name, "why": why, "questions": count.questions, "packets": count.packets })
+        });
+        let standings = Dependence::ALL.map(|it| (it.words().0, self.standing(it).count()));
+        json!({
+            "standings": self.has_evidence().then(|| Value::from_iter(standings)),
+            "files": Value::from_iter(files),
+            "span_s": self.seen.span.as_secs_f64(),
+            "query_packets": self.query_packets(),
+            "servers": Value::from_iter(servers),
+            "noise": Value::from_iter(noise),
+            "notes": self.notes(),
+        })
+    }
+
+    fn question_json(&self, question: &JudgedQuestion<'_>) -> Value {
+        let mut all = json!({
+            "name": self.shown(question.name),
+            "verdict": question.verdict.words().0,
+            "depends": question.verdict.depends(),
+            "noise_rule": question.seen.noise.map(|rule| rule.words().0),
+            "lookups": question.seen.times,
+            "packets": question.seen.packets(),
+            "first_s": question.seen.first.secs(),
+            "last_s": question.seen.last.secs(),
+        });
+        for (name, way) in question.ways() {
+            all[name.to_lowercase()] = outcome(way).into();
+        }
+        all
+    }
+}
+
+fn client_json(client: &AuditedClient<'_>) -> Value {
+    let (host, system) = (client.host, client.host.system());
+    json!({
+        "address": client.address,
+        "computer": host.computer().map(|name| name.text()),
+        "workgroup": host.workgroup().map(|name| name.text()),
+        "system": system.map(|it| it.text),
+        "system_by": system.map(|it| it.sign),
+        "node_type": client.node_type(),
+        "standing": client.standing.words().0,
+        "wins_servers": host.wins_servers,
+        "wins_servers_by_dhcp": host.lease.as_ref().map(|lease| &lease.wins_servers),
+        "dns_suffixes": host.dns_suffixes,
+        "asks_for_dns": client.asks_for_dns(),
+        "registrations": host.registrations,
+        "refreshes": host.refreshes,
+        "releases": host.releases,
+        "broadcasts": host.broadcasts,
+        "needed_by": client.needed_by,
+    })
+}
+
+/// None if this way was not tried.
+fn outcome(way: &SeenAnswers) -> Option<String> {
+    match way.asked {
+        _ if way.is_found() => {
+            Some(Vec::from_iter(way.addresses.iter().map(Ipv4Addr::to_string)).join(" "))
+        }
+        _ if way.denied => Some("no such name".into()),
+        0 => None,
+        _ => Some("no answer seen".into()),
+    }
+}
+
+/// An object that has keys, up to the bracket that opens a list under one more.
+fn opened(object: &Value, key: &str) -> String {
+    let mut text = object.to_string();
+    text.pop();
+    format!("{text},\"{key}\":[")
+}
+
+fn comma(at: usize) -> &'static str {
+    if at == 0 { "" } else { "," }
+}
+
+fn cell(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        // Anybody on the network can choose a name, and a spreadsheet would take it for a formula.
+        Value::String(text) if text.starts_with(['=', '+', '-', '@']) => format!("'{text}"),
+        Value::String(text) => text.clone(),
+        Value::Array(all) => Vec::from_iter(all.iter().map(cell)).join(" "),
+        other => other.to_string(),
+    }
+}

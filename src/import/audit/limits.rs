@@ -1,0 +1,52 @@
+//! What the captures cannot show: an audit that finds nothing must say how far it looked.
+
+use super::clients::WinsAudit;
+use crate::traffic::is_host_name;
+use winstorm_base::SimDuration;
+use winstorm_base::figures::duration;
+
+/// Of Windows servers since NT 4.0.
+const RENEWAL_INTERVAL: SimDuration = SimDuration::from_days(6);
+const FILTER: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
+
+impl WinsAudit<'_> {
+    pub(super) fn notes(&self) -> Vec<String> {
+        let (seen, mut notes) = (self.seen, self.seen.notes.clone());
+        if !self.has_evidence() {
+            notes.push(format!("capture at the WINS servers, with the filter `{FILTER}`"));
+            return notes;
+        }
+        let granted = seen.servers.values().filter_map(|server| server.renewal_interval).max();
+        let enough = granted.unwrap_or(RENEWAL_INTERVAL) / 2;
+        if seen.span < enough {
+            let [span, enough] = [seen.span, enough].map(|time| duration(time.as_secs_f64()));
+            notes.push(format!("{span} is short: every client shows only in half a renewal interval ({enough}), some programs at a month's end"));
+        }
+        let users = seen.hosts.values().filter(|host| !host.wins_servers.is_empty()).count();
+        if users <= 1 {
+            notes.push("only a capture at the WINS servers shows all who use them".into());
+        }
+        let mut needs = self.clients.iter().flat_map(|client| client.needs());
+        if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
+            notes.push("no DNS was captured: it may have names that only WINS was seen to answer; add a capture of port 53".into());
+        } else if needs
+            .any(|it| is_host_name(&it.name) && it.seen.dns.asked == 0 && !it.seen.is_for_dns)
+        {
+            notes.push("\"DNS not asked\" is weak evidence: DNS may have answered before the capture began".into());
+        }
+        if seen
+            .questions
+            .values()
+            .any(|it| it.broadcast.asked > 0 && it.noise.is_none() && !it.is_found())
+        {
+            notes.push(
+                "answers to broadcasts go to the asker alone: a switch hides them from others"
+                    .into(),
+            );
+        }
+        if !self.persons.is_empty() {
+            notes.push("names of persons (suffix 03) are left out; --persons shows them".into());
+        }
+        notes
+    }
+}

@@ -1,0 +1,218 @@
+//! What to do, in order: hidden dependence, then the names that most clients would lose, then what is
+//! unclear; the servers' addresses leave the clients last, and before the servers stop.
+
+use super::clients::{AuditedClient, JudgedQuestion, WinsAudit};
+use super::verdict::NameVerdict;
+use crate::traffic::{NoiseRule, is_host_name, short_name};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::some_of;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// One line of the list.
+#[derive(serde::Serialize, Debug)]
+pub(super) struct AuditTask {
+    pub kind: &'static str,
+    pub text: String,
+    /// Whom it concerns.
+    pub clients: Vec<Ipv4Addr>,
+}
+
+/// The tasks that there is one of for each name.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum NameTask {
+    PutInDns,
+    Netbios,
+    Differs,
+    AnsweredNoise,
+}
+
+/// A name, with 00 for 00 and 20, and one who asks for it.
+type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a JudgedQuestion<'a>);
+
+impl WinsAudit<'_> {
+    pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
+        let look_up = self.for_clients(
+            "dns-asks-wins",
+            "DNS asks WINS: a zone has a WINS look-up record, so any client of DNS may live on WINS. Put the names \
+             it finds there into the zone, then remove the record.",
+            |client| client.asks_for_dns(),
+        );
+        look_up.into_iter().chain(self.for_names()).chain(self.last_tasks().into_iter().flatten())
+    }
+
+    fn for_names(&self) -> impl Iterator<Item = AuditTask> {
+        let mut askers: Vec<NameAsker<'_>> = Vec::new();
+        for client in &self.clients {
+            askers.extend(
+                client.questions.iter().filter_map(|it| Some((task_of(it)?, client.address, it))),
+            );
+        }
+        askers.sort_unstable_by_key(|&(task, client, question)| (task, client, question.name));
+        askers.dedup_by_key(|&mut (task, client, _)| (task, client));
+        let (mut order, mut at) = (Vec::new(), 0);
+        for same in askers.chunk_by(|a, b| a.0 == b.0) {
+            let times: u64 = same.iter().map(|(.., question)| u64::from(question.seen.times)).sum();
+            // What breaks is one rank, whatever its cure.
+            order.push((same[0].0.0.max(NameTask::Netbios), Reverse((same.len(), times)), at));
+            at += same.len();
+        }
+        order.sort_unstable();
+        let in_dns: BTreeMap<_, _> = self
+            .seen
+            .dns_names
+            .iter()
+            .map(|(full, answer)| ((short_name(full), answer.addresses.first()), full))
+            .collect();
+        order.into_iter().map(move |(_, Reverse((count, _)), at)| {
+            let (same, ((task, name), _, question)) = (&askers[at..at + count], askers[at]);
+            let is_borrowed = same.iter().any(|(.., it)| it.seen.is_for_dns);
+            let full =
+                question.addresses().iter().find_map(|address| in_dns.get(&(name, Some(address))));
+            let (kind, text) = self.advice(
+                task,
+                question,
+                full.filter(|_| !is_borrowed).map(|full| full.as_str()),
+            );
+            AuditTask { kind, text, clients: same.iter().map(|(_, client, _)| *client).collect() }
+        })
+    }
+
+    fn advice(
+        &self,
+        task: NameTask,
+        question: &JudgedQuestion<'_>,
+        in_dns: Option<&str>,
+    ) -> (&'static str, String) {
+        let (name, at) = (question.name.text(), some_of(question.addresses()));
+        match (task, in_dns) {
+            (NameTask::PutInDns, Some(full)) => (
+                "suffix",
+                format!(
+                    "{name} ({at}) is in DNS as {full}: give these clients that suffix, and see that they ask DNS."
+                ),
+            ),
+            (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => (
+                "rename",
+                format!(
+                    "{name} ({at}) is no host name for DNS: rename it, and put the new name there."
+                ),
+            ),
+            (NameTask::PutInDns, None)
+                if question.seen.dns.asked == 0 && !question.seen.is_for_dns =>
+            {
+                (
+                    "put-in-dns",
+                    format!(
+                        "Put {name} ({at}) into DNS unless it is there, and see that these clients ask DNS."
+                    ),
+                )
+            }
+            (NameTask::PutInDns, None) => ("put-in-dns", format!("Put {name} ({at}) into DNS.")),
+            (NameTask::Netbios, _) => {
+                let (name, cure) = (self.shown(question.name), cure_of(question.name.suffix()));
+                ("netbios-only", format!("{name} ({at}) has no equal in DNS: {cure}."))
+            }
+            (NameTask::Differs, _) => {
+                let other = some_of(&question.seen.dns.addresses);
+                (
+                    "differs",
+                    format!(
+                        "{name} is {at} in WINS and {other} in DNS: mend the one that is stale."
+                    ),
+                )
+            }
+            (NameTask::AnsweredNoise, _) => (
+                "answered-noise",
+                format!(
+                    "{name} counts as noise, but WINS answers it with {at}: if that is meant, set it by DHCP or policy."
+                ),
+            ),
+        }
+    }
+
+    fn last_tasks(&self) -> [Option<AuditTask>; 6] {
+        let is_silent = |server| {
+            self.seen.servers.get(&server).is_some_and(|it| it.requests > 0 && it.answers == 0)
+        };
+        let silent = some_of(self.seen.servers.keys().filter(|server| is_silent(**server)));
+        [
+            self.for_clients(
+                "silent-server",
+                &format!("No answer of {silent} was seen: clients wait for it in vain, or the capture has one direction only."),
+                |client| client.host.wins_servers.iter().any(|server| is_silent(*server)),
+            ),
+            self.for_clients(
+                "dead-names",
+                "Find what asks for names that WINS does not know: with a stopped server each look-up waits 4.5 s more.",
+                |client| client.questions.iter().any(is_dead),
+            ),
+            self.for_clients(
+                "p-node",
+                "Change node type P (DHCP option 46, or NodeType): without WINS it finds not even its neighbours by NetBIOS.",
+                |client| client.node_type().as_deref() == Some("P"),
+            ),
+            self.for_clients("option-44", "Take option 44 out of DHCP, and wait a lease before a server stops.", |client| {
+                !client.servers_by_dhcp().is_empty()
+            }),
+            self.for_clients("by-hand", "Remove the WINS addresses that were set by hand: DHCP did not give them.", |client| {
+                let is_by_hand = |server| !client.servers_by_dhcp().contains(server);
+                client.host.lease.is_some() && client.host.wins_servers.iter().any(is_by_hand)
+            }),
+            self.for_clients(
+                "remove-address",
+                "Remove the WINS addresses before a server stops: by hand or in DHCP, the capture shows no lease.",
+                |client| client.host.lease.is_none() && !client.host.wins_servers.is_empty(),
+            ),
+        ]
+    }
+
+    fn for_clients(
+        &self,
+        kind: &'static str,
+        text: &str,
+        concerns: impl Fn(&AuditedClient<'_>) -> bool,
+    ) -> Option<AuditTask> {
+        let clients: Vec<_> =
+            self.clients.iter().filter(|it| concerns(it)).map(|it| it.address).collect();
+        (!clients.is_empty()).then(|| AuditTask { kind, text: text.into(), clients })
+    }
+}
+
+fn is_dead(question: &JudgedQuestion<'_>) -> bool {
+    question.verdict == NameVerdict::Dead && !question.seen.is_for_dns
+}
+
+fn task_of(question: &JudgedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {
+    let is_in_wins_only = question.seen.wins.is_found() && !question.seen.dns.is_found();
+    let task = match question.verdict {
+        verdict if verdict.depends() && is_host_name(&question.name) => NameTask::PutInDns,
+        verdict if verdict.depends() => return Some((NameTask::Netbios, question.name)),
+        NameVerdict::Differs => NameTask::Differs,
+        NameVerdict::Noise(NoiseRule::Wpad | NoiseRule::Isatap) if is_in_wins_only => {
+            NameTask::AnsweredNoise
+        }
+        _ => return None,
+    };
+    Some((task, question.name.with_suffix(Suffix::WORKSTATION)))
+}
+
+/// RFC 1123 2.1; digits alone are taken for an address (Q190294).
+pub fn fits_dns(name: &[u8]) -> bool {
+    name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
+        && !name.iter().all(u8::is_ascii_digit)
+}
+
+fn cure_of(suffix: Suffix) -> &'static str {
+    match suffix {
+        Suffix::DOMAIN_CONTROLLERS => {
+            "it finds domain controllers; use the domain's DNS name, or before Windows 2000 LMHOSTS"
+        }
+        Suffix::DOMAIN_MASTER => {
+            "it finds the PDC, for passwords, trusts and browsing across routers; LMHOSTS can stand in"
+        }
+        Suffix::MESSENGER => "messages are sent to it; find the sender",
+        _ => "a program speaks NetBIOS; find it, then replace it or give it LMHOSTS",
+    }
+}

@@ -1,0 +1,234 @@
+//! The audit for people: the answer, what to do, and then the evidence.
+
+use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
+use super::verdict::NameVerdict;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::{duration, grouped, so_many, some_of};
+use winstorm_base::text::hanging;
+
+/// Without `--all`: tasks of a kind, clients of a standing, names of a client.
+const SHOWN_MAX: usize = 20;
+/// For text behind a long name, or on a narrow terminal.
+const COLUMNS_MIN: usize = 30;
+
+struct AuditText<'a> {
+    audit: &'a WinsAudit<'a>,
+    most: usize,
+    width: usize,
+    out: &'a mut dyn FnMut(&str),
+}
+
+impl WinsAudit<'_> {
+    /// Gives the text line by line, broken at `width` columns. Long lists are cut unless `all`.
+    pub fn text(&self, all: bool, width: usize, out: &mut dyn FnMut(&str)) {
+        let mut text =
+            AuditText { audit: self, most: if all { usize::MAX } else { SHOWN_MAX }, width, out };
+        text.answer();
+        text.tasks();
+        text.servers();
+        Dependence::ALL.into_iter().for_each(|standing| text.clients(standing));
+        text.noise();
+    }
+}
+
+impl AuditText<'_> {
+    fn line(&mut self, head: &str, text: &str) {
+        let indent = head.chars().count();
+        (self.out)(&format!(
+            "{head}{}\n",
+            hanging(text, indent, self.width.max(indent + COLUMNS_MIN)).trim_end()
+        ));
+    }
+
+    fn heading(&mut self, text: &str) {
+        (self.out)(&format!("\n{text}\n"));
+    }
+
+    fn more(&mut self, indent: &str, left_out: usize) {
+        if left_out > 0 {
+            self.line(indent, &format!("and {} more: --all shows them", grouped(left_out as u64)));
+        }
+    }
+
+    fn answer(&mut self) {
+        let (audit, seen) = (self.audit, self.audit.seen);
+        let [depend, unclear, configured, _] =
+            Dependence::ALL.map(|it| audit.standing(it).count() as u64);
+        let all = so_many(audit.clients.len() as u64, "client");
+        let mut answer = match depend {
+            _ if !audit.has_evidence() => "Nothing can be said of who depends on WINS".into(),
+            0 if unclear > 0 => {
+                format!("The capture cannot tell whether any of {all} depends on WINS")
+            }
+            0 => format!("No dependence on WINS seen in {all}"),
+            1 => format!("1 of {all} depends on WINS"),
+            _ => format!("{} of {all} depend on WINS", grouped(depend)),
+        };
+        for (count, what) in [(unclear, "unclear"), (configured, "only configured for it")] {
+            answer.extend(
+                (count > 0 && audit.has_evidence()).then(|| format!("; {} {what}", grouped(count))),
+            );
+        }
+        self.line("", &format!("{answer}."));
+        let names = some_of(seen.files.iter().map(|file| &file.name));
+        let packets = so_many(seen.files.iter().map(|file| file.packets).sum(), "packet");
+        let of_names = grouped(seen.files.iter().map(|file| file.name_packets).sum());
+        let mut read = format!(
+            "{names}: {packets} in {}, {of_names} of port 137",
+            duration(seen.span.as_secs_f64())
+        );
+        let twice: u64 = seen.files.iter().map(|file| file.duplicates).sum();
+        read.extend((twice > 0).then(|| format!("; {} recorded twice", grouped(twice))));
+        self.line("  read  ", &read);
+        audit.notes().iter().for_each(|note| self.line("  note  ", note));
+    }
+
+    fn tasks(&mut self) {
+        let (audit, mut of_kind, mut left_out) = (self.audit, BTreeMap::new(), 0);
+        for (number, task) in (1..).zip(audit.tasks()) {
+            if number == 1 {
+                self.heading("To do, in this order");
+            }
+            if *of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1) > self.most {
+                left_out += 1;
+                continue;
+            }
+            self.more("      ", std::mem::take(&mut left_out));
+            self.line(&format!("{number:4}. "), &task.text);
+            self.line(
+                "      for ",
+                &some_of(task.clients.iter().map(|client| audit.called(*client))),
+            );
+        }
+        self.more("      ", left_out);
+    }
+
+    fn servers(&mut self) {
+        let (audit, seen) = (self.audit, self.audit.seen);
+        if !seen.servers.is_empty() {
+            self.heading("WINS servers");
+        }
+        for (&address, server) in seen.servers.iter().take(self.most) {
+            let mut text = counted(&[
+                (audit.clients_of(address), "client"),
+                (server.requests, "request"),
+                (server.answers, "answer"),
+            ]);
+            for ((_, source), partner) in
+                seen.partners.iter().filter(|((puller, _), _)| *puller == address)
+            {
+                text += &format!("; pulls from {source} ({})", so_many(partner.records, "record"));
+            }
+            self.line(&format!("  {}: ", audit.called(address)), &text);
+        }
+        self.more("  ", seen.servers.len().saturating_sub(self.most));
+    }
+
+    fn clients(&mut self, standing: Dependence) {
+        let (audit, count) = (self.audit, self.audit.standing(standing).count());
+        if count > 0 {
+            self.heading(&format!("{} ({})", standing.words().1, grouped(count as u64)));
+        }
+        for client in audit.standing(standing).take(self.most) {
+            self.client(client);
+            self.questions(&client.questions);
+        }
+        self.more("  ", count.saturating_sub(self.most));
+    }
+
+    fn client(&mut self, client: &AuditedClient<'_>) {
+        let host = client.host;
+        let mut about = vec![
+            host.system()
+                .map_or("system not visible".into(), |it| format!("{} (by {})", it.text, it.sign)),
+        ];
+        about.extend(client.asks_for_dns().then(|| "DNS server".into()));
+        about.extend(client.node_type().map(|letter| format!("{letter}-node")));
+        for (what, servers) in
+            [("uses WINS", &host.wins_servers[..]), ("DHCP gives WINS", client.servers_by_dhcp())]
+        {
+            let servers = Vec::from_iter(servers.iter().map(Ipv4Addr::to_string));
+            about.extend((!servers.is_empty()).then(|| format!("{what} {}", servers.join(", "))));
+        }
+        if !host.wins_servers.is_empty() {
+            let ending = if host.refreshes == 1 { "" } else { "es" };
+            about.push(format!(
+                "{}, {} refresh{ending}",
+                so_many(host.registrations, "registration"),
+                grouped(host.refreshes)
+            ));
+        }
+        about.push(so_many(host.broadcasts, "broadcast"));
+        if client.needed_by > 0 {
+            about.push(format!(
+                "found through WINS alone by {}",
+                so_many(client.needed_by as u64, "client")
+            ));
+        } else if host.registrations + host.refreshes > 0 {
+            about.push("nobody seen to need its records".into());
+        }
+        self.line("  ", &self.audit.called(client.address));
+        self.line("      ", &about.join("; "));
+    }
+
+    fn questions(&mut self, all: &[JudgedQuestion<'_>]) {
+        let (real, noise) = all.split_at(all.partition_point(|it| it.seen.noise.is_none()));
+        for question in real.iter().take(self.most) {
+            let head = format!(
+                "      {:19} {:>5}x  ",
+                self.audit.shown(question.name),
+                grouped(question.seen.times.into())
+            );
+            self.line(&head, &evidence(question));
+        }
+        self.more("      ", real.len().saturating_sub(self.most));
+        for same in noise.chunk_by(|a, b| a.verdict == b.verdict) {
+            let names = Vec::from_iter(same.iter().map(|question| self.audit.shown(question.name)));
+            let rule = same[0].seen.noise.map_or("", |rule| rule.words().0);
+            let names = if self.most > SHOWN_MAX { names.join(", ") } else { some_of(names) };
+            self.line(&format!("      noise ({rule}): "), &names);
+        }
+    }
+
+    fn noise(&mut self) {
+        let (noise, all) = (self.audit.noise(), self.audit.query_packets());
+        let packets: u64 = noise.values().map(|count| count.packets).sum();
+        if packets > 0 {
+            self.heading(&format!(
+                "Noise: {} of {} ({} %)",
+                grouped(packets),
+                so_many(all, "query packet"),
+                packets * 100 / all
+            ));
+        }
+        for (rule, count) in noise {
+            let ((name, why), counts) = (
+                rule.words(),
+                counted(&[(count.questions, "question"), (count.packets, "packet")]),
+            );
+            self.line(&format!("  {name:16}"), &format!("{counts}: {why}"));
+        }
+    }
+}
+
+fn counted(counts: &[(u64, &str)]) -> String {
+    Vec::from_iter(counts.iter().map(|(count, thing)| so_many(*count, thing))).join(", ")
+}
+
+fn evidence(question: &JudgedQuestion<'_>) -> String {
+    let found = question.ways().into_iter().filter(|(_, way)| way.is_found());
+    let mut parts =
+        Vec::from_iter(found.map(|(by, way)| format!("{by} {}", some_of(&way.addresses))));
+    if question.verdict == NameVerdict::OnlyWins {
+        let dns = &question.seen.dns;
+        parts.push(String::from(match dns.asked {
+            _ if question.seen.is_for_dns => "for a client of DNS",
+            _ if dns.denied => "DNS: no such name",
+            0 => "DNS not asked",
+            _ => "no answer of DNS",
+        }));
+    }
+    let verdict = question.verdict.words().1;
+    if parts.is_empty() { verdict.into() } else { format!("{verdict} ({})", parts.join("; ")) }
+}

@@ -1,0 +1,99 @@
+//! What becomes of one question without WINS.
+
+use crate::traffic::{NoiseRule, SeenAnswers, SeenQuestion, SeenTraffic, is_host_name};
+use std::net::Ipv4Addr;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The most urgent first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum NameVerdict {
+    ThroughDns,
+    OnlyWins,
+    ThroughProxy,
+    NetbiosOnly,
+    Differs,
+    NoAnswerSeen,
+    SubnetOnly,
+    Dead,
+    InDns,
+    BroadcastOnly,
+    Noise(NoiseRule),
+}
+
+impl NameVerdict {
+    pub fn of(seen: &SeenTraffic, name: NetbiosName, question: &SeenQuestion) -> NameVerdict {
+        let SeenQuestion { wins, broadcast, dns, llmnr, mdns, .. } = question;
+        let is_near =
+            |way: &&SeenAnswers| way.is_found() && (!wins.is_found() || way.agrees_with(wins));
+        match question.noise {
+            Some(rule) => NameVerdict::Noise(rule),
+            _ if question.is_for_dns && wins.is_found() => NameVerdict::OnlyWins,
+            _ if is_through_dns(seen, name, dns) => NameVerdict::ThroughDns,
+            _ if dns.is_found() && wins.is_found() && !dns.agrees_with(wins) => {
+                NameVerdict::Differs
+            }
+            _ if dns.is_found() => NameVerdict::InDns,
+            _ if is_through_proxy(seen, name, broadcast) => NameVerdict::ThroughProxy,
+            _ if [broadcast, llmnr, mdns].iter().any(is_near) => NameVerdict::SubnetOnly,
+            _ if wins.is_found() && is_host_name(&name) => NameVerdict::OnlyWins,
+            _ if wins.is_found() => NameVerdict::NetbiosOnly,
+            _ if wins.denied => NameVerdict::Dead,
+            _ if wins.asked > 0 => NameVerdict::NoAnswerSeen,
+            _ => NameVerdict::BroadcastOnly,
+        }
+    }
+
+    /// Whether the look-up works today and fails without WINS.
+    pub fn depends(self) -> bool {
+        self <= NameVerdict::NetbiosOnly
+    }
+
+    /// For programs and for people.
+    pub fn words(self) -> (&'static str, &'static str) {
+        match self {
+            NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
+            NameVerdict::OnlyWins => ("only-wins", "only WINS answered"),
+            NameVerdict::ThroughProxy => ("wins-through-proxy", "a proxy has it from WINS"),
+            NameVerdict::NetbiosOnly => ("netbios-only", "only WINS can answer this suffix"),
+            NameVerdict::Differs => ("differs", "WINS and DNS differ"),
+            NameVerdict::NoAnswerSeen => ("no-answer-seen", "WINS was asked, no answer seen"),
+            NameVerdict::SubnetOnly => ("subnet-only", "found without WINS, on this subnet only"),
+            NameVerdict::Dead => ("dead", "WINS does not know it, no other answer seen"),
+            NameVerdict::InDns => ("in-dns", "DNS has it"),
+            NameVerdict::BroadcastOnly => {
+                ("broadcast-only", "asked by broadcast only, no answer seen")
+            }
+            NameVerdict::Noise(_) => ("noise", "noise"),
+        }
+    }
+}
+
+/// The question by which this host got the same answer from WINS.
+fn passed_on<'a>(
+    seen: &'a SeenTraffic,
+    host: Ipv4Addr,
+    name: NetbiosName,
+    answer: &SeenAnswers,
+) -> Option<&'a SeenQuestion> {
+    seen.questions.get(&(host, name)).map(Box::as_ref).filter(|it| it.wins.agrees_with(answer))
+}
+
+/// The server that answered, or one that it forwards to, asked WINS: always with suffix 00 (Q173161).
+pub fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
+    let forwarders = dns
+        .from
+        .and_then(|server| seen.hosts.get(&server))
+        .into_iter()
+        .flat_map(|it| &it.dns_servers);
+    let name = name.with_suffix(Suffix::WORKSTATION);
+    dns.from
+        .iter()
+        .chain(forwarders)
+        .any(|server| passed_on(seen, *server, name, dns).is_some_and(|it| it.is_for_dns))
+}
+
+fn is_through_proxy(seen: &SeenTraffic, name: NetbiosName, broadcast: &SeenAnswers) -> bool {
+    broadcast.from.is_some_and(|by| {
+        !broadcast.addresses.contains(&by) && passed_on(seen, by, name, broadcast).is_some()
+    })
+}

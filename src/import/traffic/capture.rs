@@ -1,0 +1,197 @@
+//! Files in the pcap and pcapng formats, read once from front to end through a buffer of fixed size.
+//!
+//! Packets are taken raw from the library, which refuses those that were cut and takes all ticks for
+//! nanoseconds: `findings/pcap-file-misreads-plain-captures.sh`.
+
+use super::packet::{UnreadFrame, read_frame};
+use pcap_file::pcap::PcapReader;
+use pcap_file::pcapng::PcapNgReader;
+use pcap_file::pcapng::blocks::interface_description::{
+    InterfaceDescriptionBlock, InterfaceDescriptionOption,
+};
+use pcap_file::pcapng::blocks::{
+    ENHANCED_PACKET_BLOCK, INTERFACE_DESCRIPTION_BLOCK, PACKET_BLOCK, SECTION_HEADER_BLOCK,
+    SIMPLE_PACKET_BLOCK,
+};
+use pcap_file::{DataLink, Endianness, PcapError, TsResolution};
+use std::collections::BTreeMap;
+use std::io;
+use std::io::{ErrorKind, Read};
+use thiserror::Error;
+use winstorm_base::WallTime;
+use winstorm_wire::Captured;
+
+const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
+/// Of microseconds and of nanoseconds, in either order of bytes.
+const PCAP_MAGICS: [u32; 2] = [0xA1B2_C3D4, 0xA1B2_3C4D];
+/// The library keeps the descriptions of all interfaces of a section; real ones have some hundred bytes.
+const INTERFACE_BYTES_MAX: usize = 1 << 20;
+const SECOND: u64 = 1_000_000_000;
+
+/// Why nothing of a file can be used.
+#[derive(Debug, Error)]
+pub enum UnreadCapture {
+    /// The disk's fault.
+    #[error("{0}")]
+    Io(#[from] io::Error),
+    /// It has no byte.
+    #[error("the file is empty")]
+    Empty,
+    /// It is an archive.
+    #[error("the file is compressed: unpack it first")]
+    Compressed,
+    /// It is of another format.
+    #[error(
+        "this is neither pcap nor pcapng; `editcap -F pcapng` converts Network Monitor's and other captures, \
+         `pktmon etl2pcap` or `etl2pcapng` an .etl file"
+    )]
+    Foreign,
+    /// It ends or is damaged before its first packet.
+    #[error("the capture's header is cut off or damaged")]
+    Header,
+}
+
+/// How the reading of a capture ended.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct CaptureEnd {
+    /// Whole frames of any protocol.
+    pub packets: u64,
+    /// Those of them that were not read, by reason.
+    pub passed_over: BTreeMap<UnreadFrame, u64>,
+    /// Whether the file is cut off or damaged behind them.
+    pub is_broken: bool,
+}
+
+/// Whether a file that begins with these bytes is a capture.
+pub fn capture_begins(start: &[u8]) -> bool {
+    let is_it = |magic: &u32| {
+        start.starts_with(&magic.to_le_bytes()) || start.starts_with(&magic.to_be_bytes())
+    };
+    start.starts_with(PCAPNG_MAGIC) || PCAP_MAGICS.iter().any(is_it)
+}
+
+/// Gives every datagram and segment of a capture to `each`, in the order of the file.
+///
+/// # Errors
+/// See [`UnreadCapture`]. A file that breaks off later than its header is none: see [`CaptureEnd`].
+pub fn read_capture(
+    file: &mut dyn Read,
+    each: &mut dyn FnMut(Captured<'_>),
+) -> Result<CaptureEnd, UnreadCapture> {
+    let mut start = Vec::new();
+    file.take(4).read_to_end(&mut start)?;
+    let (file, mut end) = (start.chain(file), CaptureEnd::default());
+    let frame = |time, link, bytes: &[u8]| {
+        end.packets += 1;
+        match read_frame(end.packets, time, link, bytes) {
+            Ok(Some(packet)) => each(packet),
+            Ok(None) => {}
+            Err(why) => *end.passed_over.entry(why).or_default() += 1,
+        }
+    };
+    let read = match &start[..] {
+        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(UnreadCapture::Header))?, frame),
+        start if capture_begins(start) => {
+            pcap(PcapReader::new(file).or(Err(UnreadCapture::Header))?, frame)
+        }
+        [] => return Err(UnreadCapture::Empty),
+        [0x1F, 0x8B, ..] | b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => {
+            return Err(UnreadCapture::Compressed);
+        }
+        _ => return Err(UnreadCapture::Foreign),
+    };
+    match read {
+        Err(PcapError::IoError(error)) if error.kind() != ErrorKind::UnexpectedEof => {
+            Err(error.into())
+        }
+        read => Ok(CaptureEnd { is_broken: read.is_err(), ..end }),
+    }
+}
+
+fn pcap(
+    mut reader: PcapReader<impl Read>,
+    mut frame: impl FnMut(WallTime, DataLink, &[u8]),
+) -> Result<(), PcapError> {
+    let header = reader.header();
+    let tick = if header.ts_resolution == TsResolution::NanoSecond { 1 } else { 1000 };
+    // The upper half tells of frame check sequences.
+    let link = DataLink::from(u32::from(header.datalink) & 0xFFFF);
+    while let Some(packet) = reader.next_raw_packet().transpose()? {
+        let time = u64::from(packet.ts_sec) * SECOND + u64::from(packet.ts_frac) * tick;
+        frame(WallTime(time), link, &packet.data);
+    }
+    Ok(())
+}
+
+fn pcapng(
+    mut reader: PcapNgReader<impl Read>,
+    mut frame: impl FnMut(WallTime, DataLink, &[u8]),
+) -> Result<(), PcapError> {
+    let (mut interfaces, mut described, mut time) = (Vec::new(), 0, WallTime(0));
+    loop {
+        let order = reader.section().endianness;
+        let Some(block) = reader.next_raw_block().transpose()? else { return Ok(()) };
+        match block.type_ {
+            SECTION_HEADER_BLOCK => (interfaces, described) = (Vec::new(), 0),
+            INTERFACE_DESCRIPTION_BLOCK => {
+                described += block.body.len();
+                if described > INTERFACE_BYTES_MAX {
+                    return Err(PcapError::InvalidField("interfaces"));
+                }
+                interfaces.extend(reader.interfaces().last().map(SniffedInterface::new));
+            }
+            ENHANCED_PACKET_BLOCK | PACKET_BLOCK | SIMPLE_PACKET_BLOCK => {
+                let (id, ticks, bytes) = packet_block(block.type_, &block.body, order)
+                    .ok_or(PcapError::IncompleteBuffer)?;
+                let interface =
+                    interfaces.get(id as usize).ok_or(PcapError::InvalidInterfaceId(id))?;
+                time = ticks.map_or(time, |ticks| interface.time(ticks));
+                frame(time, interface.link, bytes);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Interface, ticks and frame (draft-ietf-opsawg-pcapng 4.3, 4.4 and appendix A).
+fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Option<u64>, &[u8])> {
+    let read = if order.is_big() { u32::from_be_bytes } else { u32::from_le_bytes };
+    let word = |n: usize| Some(read(*body.get(4 * n..)?.first_chunk()?));
+    let interface = match kind {
+        SIMPLE_PACKET_BLOCK => return Some((0, None, body.get(4..)?)),
+        PACKET_BLOCK if order.is_big() => word(0)? >> 16,
+        PACKET_BLOCK => word(0)? & 0xFFFF,
+        _ => word(0)?,
+    };
+    let ticks = u64::from(word(1)?) << 32 | u64::from(word(2)?);
+    Some((interface, Some(ticks), body.get(20..)?.get(..word(3)? as usize)?))
+}
+
+struct SniffedInterface {
+    link: DataLink,
+    ticks_a_second: u128,
+    offset_s: i64,
+}
+
+impl SniffedInterface {
+    fn new(block: &InterfaceDescriptionBlock<'_>) -> SniffedInterface {
+        let (mut ticks_a_second, mut offset_s) = (1_000_000, 0);
+        for option in &block.options {
+            match *option {
+                InterfaceDescriptionOption::IfTsResol(power) => {
+                    let base: u128 = if power & 0x80 == 0 { 10 } else { 2 };
+                    ticks_a_second = base.saturating_pow((power & 0x7F).into());
+                }
+                InterfaceDescriptionOption::IfTsOffset(offset) => offset_s = offset.cast_signed(),
+                _ => {}
+            }
+        }
+        SniffedInterface { link: block.linktype, ticks_a_second, offset_s }
+    }
+
+    fn time(&self, ticks: u64) -> WallTime {
+        let nanos = u128::from(ticks) * u128::from(SECOND) / self.ticks_a_second;
+        let offset = self.offset_s.saturating_mul(SECOND.cast_signed());
+        WallTime(u64::try_from(nanos).unwrap_or(u64::MAX).saturating_add_signed(offset))
+    }
+}

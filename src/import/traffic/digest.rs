@@ -1,0 +1,218 @@
+//! Packets in, what was seen out; and the notes on what was not.
+
+use super::capture::{CaptureEnd, UnreadCapture, read_capture};
+use super::dns::{DnsListener, LLMNR_PORT, MDNS_PORT};
+use super::netbios::{NameListener, hear_datagram};
+use super::packet::{DNS_PORT, UnreadFrame};
+use super::recent::{Duplicates, apart};
+use super::replication::ReplicationListener;
+use super::seen::{SeenFile, SeenTraffic};
+use super::tables::{SeenTables, TableBound};
+use super::{dns_evidence, leases, noise};
+use std::io::Read;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::{grouped, so_many, some_of};
+use winstorm_base::{SimDuration, WallTime};
+use winstorm_browser::wire::datagram;
+use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
+use winstorm_netbios::wire::replication;
+use winstorm_wire::{Captured, NetbiosName, Suffix, name_service};
+
+/// Port 137 goes first: DNS servers ask WINS from port 53 (Q160828).
+const UDP_PORTS: [u16; 6] =
+    [name_service::PORT, datagram::PORT, DHCP_PORT, DNS_PORT, LLMNR_PORT, MDNS_PORT];
+/// No network is silent for so long: a clock was set, or files were merged.
+const JUMP_MIN: SimDuration = SimDuration::from_days(7);
+const STRETCHES: TableBound = TableBound("stretches of time", 100_000);
+
+/// Takes any number of files, one after the other.
+#[derive(Default, Debug)]
+pub struct TrafficDigest {
+    tables: SeenTables,
+    names: NameListener,
+    dns: DnsListener,
+    replication: ReplicationListener,
+    duplicates: Duplicates,
+    stretches: Vec<(WallTime, WallTime)>,
+    reading: FileInHand,
+}
+
+#[derive(Default, Debug)]
+struct FileInHand {
+    file: SeenFile,
+    stretch: Option<(WallTime, WallTime)>,
+    jumps: u64,
+    cut: u64,
+    damaged: u64,
+    first_damaged: Option<u64>,
+}
+
+impl TrafficDigest {
+    /// Takes a whole pcap or pcapng file.
+    ///
+    /// # Errors
+    /// Those of [`read_capture`].
+    pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), UnreadCapture> {
+        let end = read_capture(file, &mut |packet| self.packet(&packet))?;
+        self.end_file(name, &end);
+        Ok(())
+    }
+
+    /// Takes a packet of a file that [`TrafficDigest::end_file`] will name.
+    pub fn packet(&mut self, packet: &Captured<'_>) {
+        self.reach(packet.time);
+        let (tables, reading) = (&mut self.tables, &mut self.reading);
+        if let Some(place) = packet.tcp {
+            if packet.has_port(replication::PORT) {
+                self.replication.hear(packet, place, tables);
+            }
+            return;
+        }
+        let Some(port) = UDP_PORTS.into_iter().find(|port| packet.has_port(*port)) else { return };
+        if self.duplicates.is_repeated(packet) {
+            reading.file.duplicates += 1;
+            return;
+        }
+        let read = match port {
+            name_service::PORT => self.names.hear(packet, &mut self.dns, tables),
+            datagram::PORT => hear_datagram(packet, tables),
+            DHCP_PORT => leases::hear(packet, tables),
+            _ => self.dns.hear(packet, tables),
+        };
+        if read.is_some() {
+            reading.file.name_packets += u64::from(port == name_service::PORT);
+            reading.file.dns_packets += u64::from(port == DNS_PORT);
+        } else if packet.is_cut {
+            reading.cut += 1;
+        } else {
+            reading.damaged += 1;
+            reading.first_damaged.get_or_insert(packet.number);
+        }
+    }
+
+    /// The packets since the last file were those of this one.
+    pub fn end_file(&mut self, name: &str, end: &CaptureEnd) {
+        self.end_stretch();
+        let (reading, seen) = (std::mem::take(&mut self.reading), &mut self.tables.seen);
+        seen.notes.extend(reading.notes(end).iter().map(|note| format!("{name}: {note}")));
+        seen.files.push(SeenFile { name: name.into(), packets: end.packets, ..reading.file });
+    }
+
+    /// Puts the evidence of all files together.
+    pub fn finish(mut self) -> SeenTraffic {
+        self.replication.finish(&mut self.tables);
+        dns_evidence::add(&std::mem::take(&mut self.dns.questions), &mut self.tables);
+        let mut seen = self.tables.seen;
+        noise::mark(&mut seen);
+        self.stretches.sort_unstable();
+        let mut reached = WallTime(0);
+        for (first, last) in self.stretches {
+            seen.span += SimDuration(last.0.saturating_sub(first.max(reached).0));
+            reached = reached.max(last);
+        }
+        if self.replication.has_lost {
+            seen.notes.push(
+                "parts of replication (TCP 42) are missing or damaged: so may records be".into(),
+            );
+        }
+        seen.notes.extend(self.tables.full.0.iter().map(|TableBound(what, most)| {
+            let most = grouped(*most as u64);
+            format!("the table of {what} is full at {most}: further ones are left out; filter the capture by subnet")
+        }));
+        seen.notes.extend(shared_note(&seen));
+        seen
+    }
+
+    fn reach(&mut self, time: WallTime) {
+        if self
+            .reading
+            .stretch
+            .is_some_and(|(first, last)| apart(time.clamp(first, last), time) > JUMP_MIN)
+        {
+            self.reading.jumps += 1;
+            self.end_stretch();
+        }
+        let (first, last) = self.reading.stretch.unwrap_or((time, time));
+        self.reading.stretch = Some((first.min(time), last.max(time)));
+    }
+
+    fn end_stretch(&mut self) {
+        let has_room = self.tables.full.has_room(STRETCHES, self.stretches.len());
+        self.stretches.extend(self.reading.stretch.take().filter(|_| has_room));
+    }
+}
+
+impl FileInHand {
+    fn notes(&self, end: &CaptureEnd) -> Vec<String> {
+        let mut notes = Vec::new();
+        let mut unread = |count, why: &str| {
+            notes.extend(
+                (count > 0).then(|| format!("{} not read: {why}", so_many(count, "packet"))),
+            )
+        };
+        unread(self.cut, "cut short; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
+        unread(
+            self.damaged,
+            &format!("malformed; the first is number {}", self.first_damaged.unwrap_or(0)),
+        );
+        for (why, &count) in &end.passed_over {
+            match why {
+                UnreadFrame::Link(kind) => {
+                    unread(count, &format!("link type {kind}; capture on Ethernet"))
+                }
+                UnreadFrame::Headless => unread(count, "headers cut short or damaged"),
+                UnreadFrame::Fragment => unread(count, "IP fragments"),
+                UnreadFrame::OtherDns => {
+                    unread(count, "DNS over IPv6 or TCP, which may know more names")
+                }
+            }
+        }
+        if end.is_broken {
+            notes.push(format!(
+                "cut off or damaged after {}; what stands before counts",
+                so_many(end.packets, "packet")
+            ));
+        }
+        if self.jumps > 0 {
+            notes.push(format!(
+                "{} of the clock by more than a week, not counted as time",
+                so_many(self.jumps, "jump")
+            ));
+        }
+        if self.file.name_packets == 0 {
+            notes.push("no packet of UDP port 137 was read: it does not show who asks WINS".into());
+        }
+        notes
+    }
+}
+
+impl SeenTraffic {
+    /// Addresses under which two computers were seen, in different files, VLANs or network cards.
+    pub fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
+        let shared = self.hosts.iter().filter_map(|(&address, host)| {
+            let mut computers = host.names.iter().filter(|(name, seen)| {
+                name.suffix() == Suffix::WORKSTATION
+                    && !seen.is_group
+                    && !seen.is_given_up
+                    && seen.address == address
+            });
+            let (one, first) = computers.next()?;
+            let (other, _) = computers.find(|(_, seen)| seen.place != first.place)?;
+            Some((address, [*one, *other]))
+        });
+        shared.collect()
+    }
+}
+
+fn shared_note(seen: &SeenTraffic) -> Option<String> {
+    let shared = seen.shared_addresses();
+    let each =
+        shared.iter().map(|(address, [a, b])| format!("{address} ({} and {})", a.text(), b.text()));
+    (!shared.is_empty()).then(|| {
+        format!(
+            "two machines with one address count as one: {}; a lease changed hands, or two subnets have the same \
+             addresses: then take their captures one by one",
+            some_of(each)
+        )
+    })
+}

@@ -1,0 +1,223 @@
+//! DNS, LLMNR and mDNS: who asked for the address of which name, and what came back.
+
+use super::packet::DNS_PORT;
+use super::recent::{RecentKeys, apart, key_of};
+use super::seen::{SeenAnswers, is_host_name, short_name};
+use super::tables::{DNS_QUESTIONS, SeenTables};
+use hickory_proto::op::{Message, MessageType, OpCode, ResponseCode};
+use hickory_proto::rr::{Name, RData, Record, RecordType};
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{SimDuration, WallTime, hash_bytes};
+pub(super) use winstorm_dns::{LLMNR_PORT, MDNS_PORT};
+use winstorm_wire::{Captured, NetbiosName, Suffix};
+
+/// Answers of mDNS go to all, and are kept under this client.
+pub(super) const ANY_CLIENT: Ipv4Addr = Ipv4Addr::UNSPECIFIED;
+/// Windows 10 was seen to wait 7 s for DNS before it asked by NetBIOS.
+const TOGETHER_WITHIN: SimDuration = SimDuration::from_secs(10);
+/// A DNS server with a look-up record asks WINS at once.
+const PASSED_ON_WITHIN: SimDuration = SimDuration::from_millis(200);
+const RECENT_KEPT: usize = 1 << 16;
+/// So many full names of one first label are looked at for each query: `www` has thousands.
+const SUFFIXES_MAX: usize = 256;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum AskedBy {
+    Llmnr,
+    Mdns,
+    /// With a hash of the full name.
+    Dns(u32),
+}
+
+/// Client, first label, way.
+pub(super) type FullQuestionKey = (Ipv4Addr, NetbiosName, AskedBy);
+
+/// One client's interest in one full name.
+#[derive(Default, Debug)]
+pub(super) struct FullQuestion {
+    pub name: Box<str>,
+    pub answers: SeenAnswers,
+    pub first: WallTime,
+    pub last: WallTime,
+    pub times: u32,
+    /// Whether the client asked for its first label alone at about the same time.
+    pub is_near_short: bool,
+    id: Option<u16>,
+}
+
+#[derive(Debug)]
+pub(super) struct DnsListener {
+    pub questions: BTreeMap<FullQuestionKey, FullQuestion>,
+    /// By client and name.
+    short_names: RecentKeys,
+    /// By server and first label, until it answers.
+    waiting: RecentKeys,
+    since_weeding: usize,
+}
+
+impl Default for DnsListener {
+    fn default() -> DnsListener {
+        let (short_names, waiting) = (RecentKeys::new(RECENT_KEPT), RecentKeys::new(RECENT_KEPT));
+        DnsListener { questions: BTreeMap::new(), short_names, waiting, since_weeding: 0 }
+    }
+}
+
+impl DnsListener {
+    /// None if the packet cannot be read.
+    pub fn hear(&mut self, packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+        let message = Message::from_vec(&packet.payload).ok()?;
+        let (head, from) = (message.metadata, *packet.from.ip());
+        let mut asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
+        match (head.op_code, head.message_type) {
+            (OpCode::Update, MessageType::Query) => {
+                tables.host(from).into_iter().for_each(|host| host.updates_dns = true)
+            }
+            (OpCode::Query, MessageType::Query) => {
+                if packet.to.port() == DNS_PORT && head.recursion_desired {
+                    tables.list(from, |host| &mut host.dns_servers, *packet.to.ip());
+                }
+                asked.for_each(|query| self.query(packet, &query.name, head.id, tables));
+            }
+            (OpCode::Query, _) if packet.from.port() == MDNS_PORT => {
+                for record in message.answers.iter().filter(|record| address_in(record).is_some()) {
+                    if let Some(question) = self.question(packet, ANY_CLIENT, &record.name, tables)
+                    {
+                        question.answers.answer(from, address_in(record).into_iter());
+                    }
+                }
+            }
+            (OpCode::Query, _) => asked
+                .next()
+                .into_iter()
+                .for_each(|query| self.answer(packet, &query.name, &message, tables)),
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// A client asks for a name without a suffix: what it asks DNS about now is the same look-up.
+    pub fn short_name_asked(&mut self, client: Ipv4Addr, name: NetbiosName, time: WallTime) {
+        if !is_host_name(&name) {
+            return;
+        }
+        let name = name.with_suffix(Suffix::WORKSTATION);
+        self.short_names.mark(name_key(client, name), time);
+        let same = (client, name, AskedBy::Dns(0))..=(client, name, AskedBy::Dns(u32::MAX));
+        for (_, question) in self.questions.range_mut(same).take(SUFFIXES_MAX) {
+            question.is_near_short |= apart(question.last, time) <= TOGETHER_WITHIN;
+        }
+    }
+
+    /// Whether a DNS server has just been asked for this name and has not answered yet.
+    pub fn is_waited_for(&self, server: Ipv4Addr, name: NetbiosName, time: WallTime) -> bool {
+        self.waiting.has(name_key(server, name), time, PASSED_ON_WITHIN)
+    }
+
+    fn query(&mut self, packet: &Captured<'_>, name: &Name, id: u16, tables: &mut SeenTables) {
+        let (client, server) = (*packet.from.ip(), *packet.to.ip());
+        let Some(question) = self.question(packet, client, name, tables) else { return };
+        question.answers.asked = question.answers.asked.saturating_add(1);
+        question.times =
+            question.times.saturating_add((question.id.replace(id) != Some(id)).into());
+        let short = short_name(&question.name);
+        if packet.to.port() == LLMNR_PORT {
+            tables.host(client).into_iter().for_each(|host| host.asks_llmnr = true);
+            self.short_name_asked(client, short, packet.time);
+        } else if client != server {
+            self.waiting.mark(name_key(server, short), packet.time);
+        }
+    }
+
+    fn answer(
+        &mut self,
+        packet: &Captured<'_>,
+        name: &Name,
+        message: &Message,
+        tables: &mut SeenTables,
+    ) {
+        let Some(question) = self.question(packet, *packet.to.ip(), name, tables) else { return };
+        let (head, server) = (message.metadata, *packet.from.ip());
+        let is_final = matches!(head.response_code, ResponseCode::NoError | ResponseCode::NXDomain);
+        if is_final && !(head.truncation && message.answers.is_empty()) {
+            // The last word counts: a record that has gone stands in for nothing.
+            question.answers.addresses = Default::default();
+            question.answers.answer(server, message.answers.iter().filter_map(address_in));
+        }
+        let key = name_key(server, short_name(&question.name));
+        self.waiting.mark(key, WallTime::NEVER);
+    }
+
+    fn question(
+        &mut self,
+        packet: &Captured<'_>,
+        client: Ipv4Addr,
+        name: &Name,
+        tables: &mut SeenTables,
+    ) -> Option<&mut FullQuestion> {
+        let (name, time) = (text_of(name), packet.time);
+        let way = if packet.has_port(DNS_PORT) {
+            AskedBy::Dns(hash_bytes(name.as_bytes()) as u32)
+        } else if packet.has_port(LLMNR_PORT) {
+            AskedBy::Llmnr
+        } else {
+            AskedBy::Mdns
+        };
+        self.weed(time);
+        let short = short_name(&name);
+        let new =
+            || FullQuestion { name: name.as_str().into(), first: time, ..FullQuestion::default() };
+        let question =
+            tables.full.row(DNS_QUESTIONS, &mut self.questions, (client, short, way), new)?;
+        (question.first, question.last) = (question.first.min(time), question.last.max(time));
+        question.is_near_short = question.is_near_short
+            || self.short_names.has(name_key(client, short), time, TOGETHER_WITHIN);
+        Some(question)
+    }
+
+    /// Most names in DNS are the Internet's, and without end: they go before they can fill the table.
+    fn weed(&mut self, now: WallTime) {
+        self.since_weeding += 1;
+        if self.since_weeding >= DNS_QUESTIONS.1 / 2 {
+            self.since_weeding = 0;
+            self.questions.retain(|(client, ..), question| {
+                question.is_near_short
+                    || question.is_local(*client)
+                    || apart(question.last, now) <= TOGETHER_WITHIN
+            });
+        }
+    }
+}
+
+impl FullQuestion {
+    pub fn suffix(&self) -> &str {
+        self.name.split_once('.').map_or("", |(_, suffix)| suffix)
+    }
+
+    /// Whether the answer lies in the client's own network, as far as an address tells.
+    pub fn is_local(&self, client: Ipv4Addr) -> bool {
+        self.answers
+            .addresses
+            .iter()
+            .any(|address| address.is_private() || address.octets()[0] == client.octets()[0])
+    }
+}
+
+fn name_key(host: Ipv4Addr, name: NetbiosName) -> u64 {
+    key_of(&[SocketAddrV4::new(host, 0)], 0, name.as_bytes())
+}
+
+fn address_in(record: &Record) -> Option<Ipv4Addr> {
+    if let RData::A(address) = &record.data { Some(address.0) } else { None }
+}
+
+/// In small letters, without the last dot and without the library's escapes.
+fn text_of(name: &Name) -> String {
+    let mut bytes = Vec::with_capacity(name.len());
+    for label in name.iter() {
+        bytes.extend(label.iter().map(u8::to_ascii_lowercase));
+        bytes.push(b'.');
+    }
+    bytes.pop();
+    String::from_utf8(bytes).unwrap_or_else(|_| name.to_ascii())
+}

@@ -1,0 +1,102 @@
+//! What DNS, LLMNR and mDNS say about short names, once the whole capture is known.
+//!
+//! `mail.example.org` is no answer for `MAIL`: a full name counts if the client appends that suffix. It may
+//! have been asked at any time, since clients remember answers.
+
+use super::dns::{ANY_CLIENT, AskedBy, FullQuestion, FullQuestionKey};
+use super::seen::{SeenAnswers, SeenQuestion};
+use super::tables::{DNS_NAMES, QUESTIONS, SeenTables};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Windows puts these before each of its suffixes by itself.
+const SEARCHED: [&[u8]; 2] = [b"WPAD", b"ISATAP"];
+
+pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
+    let mut of_dns = Vec::new();
+    for (&(client, short, way), full) in questions {
+        match way {
+            AskedBy::Dns(_) => of_dns.push((client, short, full)),
+            AskedBy::Llmnr => {
+                each_short(tables, client, short, |it| it.llmnr = full.answers.clone())
+            }
+            AskedBy::Mdns => each_short(tables, client, short, |it| {
+                let told = questions.get(&(ANY_CLIENT, short, way)).unwrap_or(full);
+                it.mdns = SeenAnswers { asked: full.answers.asked, ..told.answers.clone() };
+            }),
+        }
+    }
+    of_dns.sort_by_key(|(client, _, full)| (*client, full.first));
+    of_dns.retain(|&(client, short, full)| {
+        let mut is_ours = !full.answers.is_found() || full.is_local(client);
+        each_short(tables, client, short, |it| is_ours |= agrees(it, full));
+        if is_ours
+            && (full.is_near_short || SEARCHED.contains(&short.base()))
+            && !full.suffix().is_empty()
+        {
+            tables.list(client, |host| &mut host.dns_suffixes, full.suffix().into());
+        }
+        is_ours || appends(tables, client, full) == Some(true)
+    });
+    for (client, short, full) in of_dns {
+        if full.answers.is_found() {
+            tables.full.row(DNS_NAMES, &mut tables.seen.dns_names, full.name.to_string(), || {
+                full.answers.clone()
+            });
+        }
+        add_answer(tables, client, short, full);
+    }
+}
+
+/// Whether the client makes this full name of a short one; none if its suffixes are unknown.
+fn appends(tables: &SeenTables, client: Ipv4Addr, full: &FullQuestion) -> Option<bool> {
+    let suffixes = &tables.seen.hosts.get(&client)?.dns_suffixes;
+    let has_it = full.suffix().is_empty() || suffixes.iter().any(|suffix| suffix == full.suffix());
+    (has_it || !suffixes.is_empty()).then_some(has_it)
+}
+
+fn agrees(short: &SeenQuestion, full: &FullQuestion) -> bool {
+    full.answers.agrees_with(&short.wins) || full.answers.agrees_with(&short.broadcast)
+}
+
+fn add_answer(tables: &mut SeenTables, client: Ipv4Addr, short: NetbiosName, full: &FullQuestion) {
+    let server = full.answers.from.and_then(|server| tables.seen.questions.get(&(server, short)));
+    if appends(tables, client, full) == Some(false) && !server.is_some_and(|it| it.is_for_dns) {
+        return;
+    }
+    let mut is_known = false;
+    each_short(tables, client, short, |_| is_known = true);
+    if !is_known
+        && full.answers.is_found()
+        && let Some(question) = tables.question(QUESTIONS, (client, short), full.first)
+    {
+        (question.times, question.last) = (full.times.max(1), full.last);
+    }
+    each_short(tables, client, short, |question| {
+        let dns = &mut question.dns;
+        dns.asked = dns.asked.saturating_add(full.answers.asked);
+        dns.denied |= full.answers.denied;
+        // The first suffix that has the name wins.
+        if !dns.is_found() {
+            (dns.from, dns.addresses) = (full.answers.from, full.answers.addresses.clone());
+        }
+    });
+}
+
+/// The client's questions for the name with 00 and with 20.
+fn each_short(
+    tables: &mut SeenTables,
+    client: Ipv4Addr,
+    short: NetbiosName,
+    mut change: impl FnMut(&mut SeenQuestion),
+) {
+    for name in [short, short.with_suffix(Suffix::SERVER)] {
+        tables
+            .seen
+            .questions
+            .get_mut(&(client, name))
+            .into_iter()
+            .for_each(|question| change(question));
+    }
+}

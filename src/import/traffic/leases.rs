@@ -1,0 +1,79 @@
+//! DHCP: what clients call themselves, and what they are told. That one asks for option 44 means nothing.
+
+use super::seen::SeenLease;
+use super::tables::SeenTables;
+use winstorm_base::SimDuration;
+use winstorm_dhcp::{DamagedMessage, DhcpMessage, MessageType, OptionCode, Options};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{Captured, is_a_host};
+
+/// Longer names are cut, and longer lists.
+const TEXT_MAX: usize = 64;
+const SERVERS_MAX: usize = 12;
+/// Code 1, four bytes, value 2 (KB313314).
+const NETBIOS_OFF: &[u8] = &[1, 4, 0, 0, 0, 2];
+
+/// None if the packet cannot be read.
+pub(super) fn hear(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+    match DhcpMessage::decode(&packet.payload) {
+        Ok(message) => keep(&message, tables).or(Some(())),
+        Err(DamagedMessage::NoType | DamagedMessage::Magic) => Some(()),
+        Err(_) => None,
+    }
+}
+
+fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
+    let address = [message.yours, message.client]
+        .into_iter()
+        .chain(message.requested())
+        .find(|it| is_a_host(*it))?;
+    match message.kind {
+        MessageType::Request | MessageType::Inform => {
+            let host = tables.host(address)?;
+            host.dhcp_name = text(&message.options, OptionCode::Hostname).or(host.dhcp_name.take());
+            host.dhcp_vendor =
+                text(&message.options, OptionCode::ClassIdentifier).or(host.dhcp_vendor.take());
+        }
+        MessageType::Ack => {
+            let (kept, told) = (&mut tables.host(address)?.lease, lease(message));
+            let domain = told.domain.clone();
+            match kept {
+                // An answer to INFORM adds to the lease, and holds only what was asked for.
+                Some(_) if told.lasts.is_none() && told.wins_servers.is_empty() => {}
+                Some(kept) if told.lasts.is_none() => kept.wins_servers = told.wins_servers,
+                _ => *kept = Some(Box::new(told)),
+            }
+            tables.list(address, |host| &mut host.dns_suffixes, domain?);
+        }
+        _ => {}
+    }
+    Some(())
+}
+
+fn lease(message: &DhcpMessage) -> SeenLease {
+    let options = &message.options;
+    let servers =
+        |code| options.addresses(code).filter(|it| is_a_host(*it)).take(SERVERS_MAX).collect();
+    let vendor = options.get(OptionCode::VendorExtensions).unwrap_or_default();
+    SeenLease {
+        server: message.server(),
+        mask: options.address(OptionCode::SubnetMask),
+        router: options.addresses(OptionCode::Router).next(),
+        lasts: options
+            .number(OptionCode::AddressLeaseTime)
+            .map(|s| SimDuration::from_secs(s.into())),
+        dns_servers: servers(OptionCode::DomainNameServer),
+        domain: text(options, OptionCode::DomainName)
+            .map(|name| name.trim_end_matches('.').to_lowercase()),
+        wins_servers: servers(OptionCode::NetBiosNameServers),
+        node_type: options
+            .byte(OptionCode::NetBiosNodeType)
+            .and_then(|it| NodeType::from_number(it.into())),
+        netbios_off: vendor.windows(NETBIOS_OFF.len()).any(|part| part == NETBIOS_OFF),
+    }
+}
+
+fn text(options: &Options, code: OptionCode) -> Option<String> {
+    let bytes = options.text(code).filter(|bytes| !bytes.is_empty())?;
+    Some(String::from_utf8_lossy(&bytes[..bytes.len().min(TEXT_MAX)]).into_owned())
+}

@@ -1,0 +1,255 @@
+//! Ports 137 and 138: who uses which server, holds which names, and asks for what.
+
+use super::dns::DnsListener;
+use super::packet::DNS_PORT;
+use super::recent::{RecentKeys, apart, key_of};
+use super::seen::{SeenAnnouncement, is_host_name};
+use super::tables::{OPEN_QUESTIONS, QUESTIONS, SeenTables};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::SimDuration;
+use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
+use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, TYPE_NB, TYPE_NBSTAT};
+use winstorm_wire::{Captured, NetbiosName, Suffix, is_a_host};
+
+/// Longer than any client waits for an answer.
+const ANSWER_WITHIN: SimDuration = SimDuration::from_secs(30);
+/// Longer than the pause between two packets of one look-up: 1.5 s of Windows, 2 s of Samba.
+const SAME_LOOKUP_WITHIN: SimDuration = SimDuration::from_millis(2500);
+/// Queries that are remembered for their answers; older ones are told by their flags.
+const QUERIES_KEPT: usize = 1 << 16;
+const EVERYBODY: Ipv4Addr = Ipv4Addr::BROADCAST;
+
+#[derive(Debug)]
+pub(super) struct NameListener {
+    queries: RecentKeys,
+}
+
+/// A packet of the name service.
+struct NameMessage<'a> {
+    packet: &'a Captured<'a>,
+    said: NamePacket<'a>,
+    name: NetbiosName,
+    from: Ipv4Addr,
+    to: Ipv4Addr,
+}
+
+impl Default for NameListener {
+    fn default() -> NameListener {
+        NameListener { queries: RecentKeys::new(QUERIES_KEPT) }
+    }
+}
+
+impl NameListener {
+    /// None if the packet cannot be read.
+    pub fn hear(
+        &mut self,
+        packet: &Captured<'_>,
+        dns: &mut DnsListener,
+        tables: &mut SeenTables,
+    ) -> Option<()> {
+        let said = NamePacket::decode(&packet.payload).ok()?;
+        let Some((&name, _)) = said.name() else { return Some(()) };
+        let message =
+            NameMessage { packet, said, name, from: *packet.from.ip(), to: *packet.to.ip() };
+        match (message.said.flags.is_response(), message.said.opcode()) {
+            (_, Opcode::Unknown(_)) => return None,
+            (false, Opcode::Query) => self.query(&message, dns, tables),
+            (false, _) => claim(&message, tables),
+            (true, Opcode::Query) => self.answer(&message, tables),
+            (true, _) => claim_answer(&message, tables),
+        };
+        Some(())
+    }
+
+    fn query(
+        &mut self,
+        message: &NameMessage<'_>,
+        dns: &mut DnsListener,
+        tables: &mut SeenTables,
+    ) -> Option<()> {
+        let NameMessage { packet, ref said, name, from, to } = *message;
+        let is_broadcast = message.is_broadcast();
+        let is_for_dns = !is_broadcast
+            && (packet.from.port() == DNS_PORT || dns.is_waited_for(from, name, packet.time));
+        let asks = is_broadcast
+            || is_for_dns
+            || (said.flags.recursion_desired() && !message.is_to_client(tables));
+        if said.question.as_ref()?.rr_type != TYPE_NB || !asks {
+            return None;
+        }
+        count_request(message, tables);
+        let key = query_key(packet.from, if is_broadcast { EVERYBODY } else { to }, said.id, name);
+        let is_repeated = self.queries.has(key, packet.time, SAME_LOOKUP_WITHIN);
+        self.queries.mark(key, packet.time);
+        if !is_repeated {
+            dns.short_name_asked(from, name, packet.time);
+        }
+        // Another id to where the last look-up began is a new one; to elsewhere it is that one's next step.
+        let beginning = key_of(&[SocketAddrV4::new(from, 0), packet.to], 0, name.as_bytes());
+        let goes_on = tables.seen.questions.get(&(from, name)).is_some_and(|question| {
+            apart(question.last, packet.time) <= SAME_LOOKUP_WITHIN
+                && (is_repeated || !self.queries.has(beginning, packet.time, ANSWER_WITHIN))
+        });
+        let question = tables.question(OPEN_QUESTIONS, (from, name), packet.time)?;
+        if !goes_on {
+            question.times = question.times.saturating_add(1);
+            self.queries.mark(beginning, packet.time);
+        }
+        question.is_for_dns |= is_for_dns;
+        let way = if is_broadcast { &mut question.broadcast } else { &mut question.wins };
+        way.asked = way.asked.saturating_add(1);
+        Some(())
+    }
+
+    fn answer(&self, message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+        let NameMessage { packet, ref said, name, from, to } = *message;
+        let record = said.answer.as_ref()?;
+        if record.rr_type == TYPE_NBSTAT {
+            for listed in record.node_status()?.names() {
+                tables.name(packet, listed.name, listed.flags.is_group())?;
+                tables.host(from)?.node_type.get_or_insert(listed.flags.node_type());
+            }
+            return Some(());
+        }
+        let is_positive = said.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
+        let addresses = record.entries().filter(|_| is_positive).map(|entry| entry.address);
+        let is_own = addresses.clone().any(|address| address == from);
+        let was_asked = |whom| {
+            self.queries.has(query_key(packet.to, whom, said.id, name), packet.time, ANSWER_WITHIN)
+        };
+        let as_server = said.flags == said.flags.with_recursion_available(true);
+        let is_of_wins = match (was_asked(from), was_asked(EVERYBODY)) {
+            (true, true) => as_server,
+            (true, false) => true,
+            (false, true) => false,
+            // A capture of one direction. Samba's hosts answer with a server's flags, for their own names.
+            _ if as_server
+                && !is_own
+                && (is_positive || !tables.seen.servers.contains_key(&to)) =>
+            {
+                tables.list(to, |host| &mut host.wins_servers, from);
+                true
+            }
+            _ => return None,
+        };
+        if is_of_wins {
+            tables.server(from).into_iter().for_each(|server| server.answers += 1);
+        } else if is_own {
+            tables.name(packet, name, record.entries().any(|entry| entry.flags.is_group()));
+        }
+        let bound = if is_positive { QUESTIONS } else { OPEN_QUESTIONS };
+        let question = tables.question(bound, (to, name), packet.time)?;
+        question.times = question.times.max(1);
+        question.is_for_dns |= packet.to.port() == DNS_PORT;
+        let way = if is_of_wins { &mut question.wins } else { &mut question.broadcast };
+        way.asked = way.asked.max(1);
+        (is_positive || said.flags.rcode() == Rcode::NameError).then(|| way.answer(from, addresses))
+    }
+}
+
+impl NameMessage<'_> {
+    /// A broadcast address need not end in 255.
+    fn is_broadcast(&self) -> bool {
+        self.said.flags.broadcast() || self.packet.to_all || !is_a_host(self.to)
+    }
+
+    /// Whether a WINS server speaks to one that is none: a challenge, or a demand to release.
+    fn is_to_client(&self, tables: &SeenTables) -> bool {
+        tables.seen.servers.contains_key(&self.from) && !tables.seen.servers.contains_key(&self.to)
+    }
+}
+
+/// Clients ask from any port, and the answer goes there.
+fn query_key(client: SocketAddrV4, asked: Ipv4Addr, id: u16, name: NetbiosName) -> u64 {
+    key_of(&[client, SocketAddrV4::new(asked, 0)], id, name.as_bytes())
+}
+
+fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+    let host = tables.host(message.from)?;
+    host.scope.clone_from(message.said.name()?.1);
+    if message.is_broadcast() {
+        host.broadcasts += 1;
+        host.broadcast_address =
+            is_a_host(message.to).then_some(message.to).or(host.broadcast_address);
+        return Some(());
+    }
+    if !host.wins_servers.contains(&message.to) {
+        tables.list(message.from, |host| &mut host.wins_servers, message.to);
+    }
+    tables.server(message.to).map(|server| server.requests += 1)
+}
+
+/// A registration, refresh or release.
+fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+    let (record, opcode) = (message.said.additional.as_ref()?, message.said.opcode());
+    let (entry, is_release) = (record.entries().next()?, opcode == Opcode::Release);
+    if is_release && entry.address == message.to && message.from != message.to {
+        return None;
+    }
+    count_request(message, tables);
+    let host = tables.host(message.from)?;
+    match opcode {
+        _ if message.is_broadcast() => {}
+        Opcode::Release => host.releases += 1,
+        Opcode::Refresh | Opcode::RefreshAlternate => host.refreshes += 1,
+        _ => host.registrations += 1,
+    }
+    // What it tells its server goes before what it broadcasts.
+    if !is_release && (!message.is_broadcast() || host.registrations + host.refreshes == 0) {
+        (host.node_type, host.ttl) = (Some(entry.flags.node_type()), Some(record.ttl));
+    }
+    let name = tables.name(message.packet, message.name, entry.flags.is_group())?;
+    (name.address, name.is_given_up) = (entry.address, is_release);
+    Some(())
+}
+
+fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+    let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.said.flags.rcode());
+    if let (Rcode::Active | Rcode::Conflict, Some(name)) =
+        (rcode, client.names.get_mut(&message.name))
+    {
+        name.is_given_up = true;
+    }
+    if !client.wins_servers.contains(&message.from) {
+        return None;
+    }
+    let (server, ttl) = (tables.server(message.from)?, message.said.answer.as_ref()?.ttl);
+    server.answers += 1;
+    if rcode == Rcode::Ok
+        && ttl > 0
+        && !matches!(message.said.opcode(), Opcode::Wack | Opcode::Release)
+    {
+        // Burst handling grants less.
+        server.renewal_interval =
+            server.renewal_interval.max(Some(SimDuration::from_secs(ttl.into())));
+    }
+    Some(())
+}
+
+/// Port 138. None if the packet cannot be read.
+pub(super) fn hear_datagram(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+    let DatagramBody::Whole { section, .. } = DatagramPacket::decode(&packet.payload).ok()?.body
+    else {
+        return Some(());
+    };
+    if is_host_name(&section.from.0) {
+        tables.name(packet, section.from.0, false);
+    }
+    let Some(host) = tables.host(*packet.from.ip()) else { return Some(()) };
+    if packet.to_all && is_a_host(*packet.to.ip()) {
+        host.broadcast_address = Some(*packet.to.ip());
+    }
+    if let Some((
+        group,
+        BrowseFrame::HostAnnouncement(said) | BrowseFrame::LocalMasterAnnouncement(said),
+    )) = peek_frame(&packet.payload)
+        && said.server_type.0 != 0
+    {
+        host.announced =
+            Some(SeenAnnouncement { os_version: said.os_version, server_type: said.server_type });
+        tables.name(packet, said.name.name(Suffix::SERVER), false);
+        tables.name(packet, group.with_suffix(Suffix::WORKSTATION), true);
+    }
+    Some(())
+}

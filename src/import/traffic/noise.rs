@@ -1,0 +1,193 @@
+//! Questions that systems ask by themselves, and that look like dependence.
+//!
+//! In public captures they are more than half of all query packets. But for the fixed names and browsing, a
+//! name that WINS answered with another's address is never noise.
+
+use super::recent::apart;
+use super::seen::{NoiseRule, SeenQuestion, SeenTraffic, is_host_name, short_name};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_browser::wire::browse::ServerType;
+use winstorm_wire::{NetbiosName, Suffix, is_a_host};
+
+/// What set-up proposes, in some languages.
+const WORKGROUPS: [&[u8]; 5] =
+    [b"WORKGROUP", b"MSHOME", b"ARBEITSGRUPPE", b"MSHEIMNETZ", b"GRUPO_TRABAJO"];
+/// Chromium asks for three names of 7 to 15 letters at once, and never again.
+const PROBES: usize = 3;
+const PROBE_LETTERS_MIN: usize = 7;
+const PROBES_WITHIN: SimDuration = SimDuration::from_secs(3);
+const PROBE_LASTS_MAX: SimDuration = SimDuration::from_secs(60);
+/// From A to Z: ten times the natural logarithm of how much more often English has the letter than chance.
+const LETTER_WEIGHTS: [i32; 26] = [
+    8, -9, -3, 1, 12, -5, -6, 5, 6, -32, -16, 0, -5, 6, 7, -7, -37, 4, 5, 9, -3, -14, -5, -32, -7,
+    -40,
+];
+
+/// What the whole capture tells of names, each with suffix 00.
+#[derive(Default)]
+struct NameKinds {
+    computers: BTreeSet<NetbiosName>,
+    groups: BTreeSet<NetbiosName>,
+    domains: BTreeSet<NetbiosName>,
+}
+
+impl NoiseRule {
+    /// What the rule is called, and its reason.
+    pub fn words(self) -> (&'static str, &'static str) {
+        match self {
+            NoiseRule::Wpad => ("wpad", "Windows searches for a web proxy by itself"),
+            NoiseRule::Isatap => ("isatap", "Windows searches for an IPv6 tunnel by itself"),
+            NoiseRule::Localhost => ("localhost", "Samba's tools ask for their own machine"),
+            NoiseRule::Tsclient => ("tsclient", "drives shared into a remote desktop"),
+            NoiseRule::Ras => ("ras", "remote access asks for a name that nobody has"),
+            NoiseRule::RandomLetters => ("random-letters", "a web browser tests whether DNS lies"),
+            NoiseRule::Dotted => ("dotted", "a DNS name that DNS did not answer"),
+            NoiseRule::WorkgroupAsDomain => {
+                ("workgroup-1c", "1C of a group of which no domain controller was seen")
+            }
+            NoiseRule::ComputerAsDomain => {
+                ("computer-1c", "1C of a computer: a log-on with a local account")
+            }
+            NoiseRule::Browsing => ("browsing", "the search for master browsers and workgroups"),
+            NoiseRule::OwnName => ("own-name", "a host asks for itself"),
+        }
+    }
+}
+
+pub(super) fn mark(seen: &mut SeenTraffic) {
+    let kinds = NameKinds::of(seen);
+    for (&(client, name), question) in &mut seen.questions {
+        let own = seen.hosts.get(&client).and_then(|host| host.names.get(&name));
+        let holds_it =
+            own.is_some_and(|own| !own.is_group && !own.is_given_up && own.address == client);
+        let is_own = !question.is_for_dns && (holds_it || *question.wins.addresses == [client]);
+        question.noise = kinds.rule(name, question).or(is_own.then_some(NoiseRule::OwnName));
+    }
+    for key in probes(seen, &kinds) {
+        seen.questions
+            .entry(key)
+            .and_modify(|question| question.noise = Some(NoiseRule::RandomLetters));
+    }
+}
+
+impl NameKinds {
+    fn of(seen: &SeenTraffic) -> NameKinds {
+        let mut kinds = NameKinds::default();
+        for host in seen.hosts.values() {
+            host.names.iter().for_each(|(name, seen)| kinds.add(*name, seen.is_group));
+            kinds.computers.extend(host.dhcp_name.as_deref().map(short_name));
+            if host
+                .announced
+                .is_some_and(|it| it.server_type.intersects(ServerType::PDC | ServerType::BDC))
+            {
+                kinds.domains.extend(host.workgroup());
+            }
+        }
+        for ((_, name), question) in &seen.questions {
+            if question.is_found() {
+                kinds.add(*name, question.wins.addresses.contains(&Ipv4Addr::BROADCAST));
+            }
+        }
+        kinds
+    }
+
+    fn add(&mut self, name: NetbiosName, is_group: bool) {
+        let kind = match name.suffix() {
+            Suffix::DOMAIN_CONTROLLERS | Suffix::DOMAIN_MASTER => &mut self.domains,
+            _ if is_group => &mut self.groups,
+            _ if is_host_name(&name) => &mut self.computers,
+            _ => return,
+        };
+        kind.insert(name.with_suffix(Suffix::WORKSTATION));
+    }
+
+    fn rule(&self, name: NetbiosName, question: &SeenQuestion) -> Option<NoiseRule> {
+        let plain = name.with_suffix(Suffix::WORKSTATION);
+        let is_of_no_domain =
+            name.suffix() == Suffix::DOMAIN_CONTROLLERS && !self.domains.contains(&plain);
+        // A silent server may well have known the domain.
+        let is_open = question.wins.asked > 0 && !question.wins.denied;
+        Some(match (name.base(), name.suffix()) {
+            (b"WPAD", _) => NoiseRule::Wpad,
+            (b"ISATAP", _) => NoiseRule::Isatap,
+            (b"LOCALHOST", _) => NoiseRule::Localhost,
+            (b"TSCLIENT", _) => NoiseRule::Tsclient,
+            (b"JSPNRMPTGSBSSDI", _) => NoiseRule::Ras,
+            (_, Suffix::LOCAL_MASTER | Suffix::BROWSER_ELECTIONS) => NoiseRule::Browsing,
+            _ if name == NetbiosName::MSBROWSE || name == NetbiosName::ALL_DOMAIN_MASTERS => {
+                NoiseRule::Browsing
+            }
+            // All that WINS says of a normal group is "broadcast".
+            _ if matches!(*question.wins.addresses, [only] if !is_a_host(only)) => {
+                NoiseRule::Browsing
+            }
+            _ if question.is_found() => return None,
+            (_, Suffix::DOMAIN_MASTER) if !is_open && !self.domains.contains(&plain) => {
+                NoiseRule::Browsing
+            }
+            (base, _)
+                if base.contains(&b'.')
+                    && is_host_name(&name)
+                    && !self.computers.contains(&plain) =>
+            {
+                NoiseRule::Dotted
+            }
+            _ if !is_of_no_domain => return None,
+            (base, _) if self.computers.contains(&plain) || is_proposed_for_computers(base) => {
+                NoiseRule::ComputerAsDomain
+            }
+            (base, _)
+                if WORKGROUPS.contains(&base) || (!is_open && self.groups.contains(&plain)) =>
+            {
+                NoiseRule::WorkgroupAsDomain
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// As the set-up of Windows 7 and of Windows 10 names them.
+fn is_proposed_for_computers(name: &[u8]) -> bool {
+    name.ends_with(b"-PC") || name.starts_with(b"DESKTOP-")
+}
+
+/// `FILESERVER` has 7 to 15 letters too. Probes come in threes, nobody holds or else asks for them, and their
+/// letters are more like chance than like words.
+fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)> {
+    let has_shape =
+        |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);
+    let (mut askers, mut maybe) = (BTreeMap::<_, u32>::new(), Vec::new());
+    for (&(client, name), question) in
+        seen.questions.iter().filter(|((_, name), _)| has_shape(name.base()))
+    {
+        *askers.entry(name.with_suffix(Suffix::WORKSTATION)).or_default() +=
+            u32::from(!question.is_for_dns);
+        let is_brief = apart(question.first, question.last) <= PROBE_LASTS_MAX;
+        if name.suffix() == Suffix::WORKSTATION
+            && question.noise.is_none()
+            && !question.is_found()
+            && is_brief
+        {
+            maybe.push((client, question.first, name));
+        }
+    }
+    maybe.retain(|(.., name)| askers[name] <= 1 && !kinds.computers.contains(name));
+    maybe.sort_unstable();
+    let mut found = Vec::new();
+    for together in maybe.chunk_by_mut(|a, b| a.0 == b.0 && apart(a.1, b.1) <= PROBES_WITHIN) {
+        // A real name that is asked in the same moment is left over.
+        together.sort_by_key(|(.., name)| likeness_to_words(name));
+        let probes = &together[..together.len() / PROBES * PROBES];
+        if probes.iter().map(|(.., name)| likeness_to_words(name)).sum::<i32>() < 0 {
+            found.extend(probes.iter().map(|&(client, _, name)| (client, name)));
+        }
+    }
+    found
+}
+
+/// Of a name of capitals only.
+fn likeness_to_words(name: &NetbiosName) -> i32 {
+    name.base().iter().map(|letter| LETTER_WEIGHTS[usize::from(letter - b'A')]).sum()
+}

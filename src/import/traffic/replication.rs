@@ -1,0 +1,223 @@
+//! TCP 42: who pulls from whom, and the records that travel.
+//!
+//! A capture may begin inside a message or lack segments: reading goes on where a segment begins a message.
+
+use super::flow::TcpFlow;
+use super::recent::apart;
+use super::seen::{SeenPartner, SeenRecord};
+use super::tables::{PARTNERS, RECORDS, SeenTables};
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::WallTime;
+use winstorm_netbios::wire::replication::{
+    FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaRecord, ReplicationBody,
+};
+use winstorm_wire::Captured;
+
+/// Directions of connections; beyond that the one that was quiet longest is ended.
+const STREAMS_MAX: usize = 512;
+/// Unfinished messages of all streams; likewise.
+const HELD_BYTES_MAX: usize = PACKET_LEN_MAX as usize + WAITING_BYTES_MAX;
+/// With so much behind a gap, the segment is not late but missing.
+const WAITING_BYTES_MAX: usize = 1 << 20;
+/// Requests for records that wait for their answers; partners send one at a time.
+const REQUESTS_MAX: usize = 256;
+/// So many bytes of members and scope cost as much as one more record.
+const RECORD_BYTES: usize = 200;
+
+type StreamEnds = (SocketAddrV4, SocketAddrV4);
+
+#[derive(Default, Debug)]
+pub(super) struct ReplicationListener {
+    streams: BTreeMap<StreamEnds, OverheardStream>,
+    held: usize,
+    records: usize,
+    /// Whether a message was not whole.
+    pub has_lost: bool,
+}
+
+#[derive(Default, Debug)]
+struct OverheardStream {
+    flow: TcpFlow,
+    frames: FrameReader,
+    /// Whose records it was asked for: answers do not say.
+    owners: VecDeque<Ipv4Addr>,
+    last: WallTime,
+    file: usize,
+}
+
+impl ReplicationListener {
+    pub fn hear(&mut self, packet: &Captured<'_>, place: (u32, bool), tables: &mut SeenTables) {
+        let ends = (packet.from, packet.to);
+        if self.streams.get(&ends).is_some_and(|stream| stream.flow.is_ended_by(place)) {
+            self.end(ends, tables);
+        }
+        let mut stream = self.take_out(ends);
+        (stream.last, stream.file) = (packet.time, tables.file());
+        stream.flow.insert(place, &packet.payload);
+        self.read_on(ends, &mut stream, WAITING_BYTES_MAX, tables);
+        self.held += stream.held();
+        self.streams.insert(ends, stream);
+        while (self.streams.len() > STREAMS_MAX || self.held > HELD_BYTES_MAX)
+            && self.end_oldest(tables)
+        {}
+    }
+
+    pub fn finish(&mut self, tables: &mut SeenTables) {
+        while self.end_oldest(tables) {}
+    }
+
+    fn take_out(&mut self, ends: StreamEnds) -> OverheardStream {
+        let stream = self.streams.remove(&ends).unwrap_or_default();
+        self.held -= stream.held();
+        stream
+    }
+
+    fn end_oldest(&mut self, tables: &mut SeenTables) -> bool {
+        let oldest =
+            self.streams.iter().min_by_key(|(_, stream)| stream.last).map(|(ends, _)| *ends);
+        oldest.inspect(|ends| self.end(*ends, tables)).is_some()
+    }
+
+    fn end(&mut self, ends: StreamEnds, tables: &mut SeenTables) {
+        let mut stream = self.take_out(ends);
+        self.read_on(ends, &mut stream, 0, tables);
+        self.has_lost |= stream.held() > 0;
+    }
+
+    /// Reads segment by segment, and over gaps while more than `waiting_max` bytes wait behind them.
+    fn read_on(
+        &mut self,
+        ends: StreamEnds,
+        stream: &mut OverheardStream,
+        waiting_max: usize,
+        tables: &mut SeenTables,
+    ) {
+        loop {
+            match stream.flow.next_part() {
+                Some(bytes) => self.read(ends, stream, &bytes, tables),
+                None if stream.flow.waiting() <= waiting_max => return,
+                None => {
+                    self.lose(stream);
+                    stream.flow.skip_gap();
+                }
+            }
+        }
+    }
+
+    fn lose(&mut self, stream: &mut OverheardStream) {
+        (self.has_lost, stream.frames) = (true, FrameReader::default());
+        stream.owners.clear();
+    }
+
+    fn read(
+        &mut self,
+        ends: StreamEnds,
+        stream: &mut OverheardStream,
+        bytes: &[u8],
+        tables: &mut SeenTables,
+    ) {
+        if stream.frames.pending_len() == 0 && !may_begin_message(bytes) {
+            return self.lose(stream);
+        }
+        stream.frames.feed(bytes);
+        let before = stream.frames.pending_len();
+        loop {
+            match stream.frames.next_frame().map(|frame| frame.map(Message::decode)) {
+                Ok(None) => break,
+                Ok(Some(Ok(message))) => self.message(ends, stream, message.body, tables),
+                _ => return self.lose(stream),
+            };
+        }
+        // A buffer keeps the size of its largest message. What is left behind one lies in these bytes.
+        let left = stream.frames.pending_len();
+        if left < before {
+            stream.frames = FrameReader::default();
+            stream.frames.feed(&bytes[bytes.len() - left..]);
+        }
+    }
+
+    fn message(
+        &mut self,
+        ends: StreamEnds,
+        stream: &mut OverheardStream,
+        body: ReplicationBody,
+        tables: &mut SeenTables,
+    ) -> Option<()> {
+        let (from, to) = (*ends.0.ip(), *ends.1.ip());
+        match body {
+            ReplicationBody::MapRequest => {
+                let partner = partner(tables, from, to)?;
+                partner.pulls += 1;
+                partner.pull_interval =
+                    partner.last_pull.replace(stream.last).map(|last| apart(last, stream.last));
+            }
+            ReplicationBody::Notification(_) => partner(tables, to, from)?.notifications += 1,
+            ReplicationBody::RecordsRequest(wanted) => {
+                let back = self.streams.entry((ends.1, ends.0)).or_default();
+                back.last = stream.last;
+                back.owners.truncate(REQUESTS_MAX);
+                back.owners.push_back(wanted.owner);
+            }
+            ReplicationBody::RecordsResponse(records) => {
+                let asked = stream.owners.pop_front();
+                partner(tables, to, from)?.records += records.len() as u64;
+                for record in records {
+                    let owner = asked.or((!record.replica).then_some(from));
+                    self.keep(
+                        SeenRecord { file: stream.file, server: from, owner, record },
+                        tables,
+                    );
+                }
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn keep(&mut self, seen: SeenRecord, tables: &mut SeenTables) {
+        let key = (seen.record.name, seen.record.scope.clone());
+        let old = tables.seen.records.get(&key);
+        let is_outdated = old
+            .is_some_and(|old| old.owner == seen.owner && old.record.version > seen.record.version);
+        let others = self.records - old.map_or(0, |old| weight(&old.record));
+        if !is_outdated && tables.full.has_room(RECORDS, others) {
+            self.records = others + weight(&seen.record);
+            tables.seen.records.insert(key, seen);
+        }
+    }
+}
+
+impl OverheardStream {
+    fn held(&self) -> usize {
+        self.flow.waiting() + self.frames.pending_len()
+    }
+}
+
+/// Behind the length stands a word with the bits 7800, and behind the handle one of four types (MS-WINSRA
+/// 2.2.2).
+fn may_begin_message(bytes: &[u8]) -> bool {
+    bytes
+        .first_chunk::<16>()
+        .is_none_or(|head| head[6] & 0x78 == 0x78 && matches!(head, [.., 0, 0, 0, 0..=3]))
+}
+
+fn partner(
+    tables: &mut SeenTables,
+    puller: Ipv4Addr,
+    source: Ipv4Addr,
+) -> Option<&mut SeenPartner> {
+    tables.server(puller);
+    tables.server(source);
+    tables.full.row(PARTNERS, &mut tables.seen.partners, (puller, source), SeenPartner::default)
+}
+
+fn weight(record: &ReplicaRecord) -> usize {
+    let members = match &record.addresses {
+        ReplicaAddresses::SpecialGroup(all) | ReplicaAddresses::Multihomed(all) => {
+            size_of_val(&all[..])
+        }
+        _ => 0,
+    };
+    1 + (members + 2 * record.scope.as_bytes().len()) / RECORD_BYTES
+}

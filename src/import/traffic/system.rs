@@ -1,0 +1,97 @@
+//! Which system a host runs, as far as packets show it. All signs were seen in public captures.
+
+use super::seen::{SeenAnnouncement, SeenHost};
+use winstorm_browser::wire::browse::ServerType;
+
+/// Printers name themselves by their maker and the end of their hardware address.
+const PRINTERS: [&[u8]; 4] = [b"BRW", b"BRN", b"OKI-", b"NPI"];
+
+/// A guess at a host's system.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct SeenSystem {
+    /// For people: `Windows XP`.
+    pub text: &'static str,
+    /// The profile of scenarios, if the sign tells a version.
+    pub profile: Option<&'static str>,
+    /// What shows it: `announcement`.
+    pub sign: &'static str,
+}
+
+type SystemGuess = Option<(&'static str, Option<&'static str>)>;
+
+impl SeenHost {
+    /// By the strongest sign there is.
+    pub fn system(&self) -> Option<SeenSystem> {
+        let is_windows =
+            self.ttl == Some(300_000) || self.dhcp_vendor.as_deref() == Some("MSFT 5.0");
+        let signs = [
+            // Printers announce themselves as Windows 95.
+            (
+                "name",
+                self.computer()
+                    .filter(|name| is_of_printer(name.base()))
+                    .map(|_| ("printer", None)),
+            ),
+            ("announcement", self.announced.and_then(by_announcement)),
+            ("LLMNR", (self.asks_llmnr && is_windows).then_some(("Windows Vista or later", None))),
+            ("DHCP vendor class", self.dhcp_vendor.as_deref().and_then(by_vendor)),
+            ("lifetime of names", self.ttl.and_then(by_ttl)),
+            (
+                "LLMNR",
+                (self.asks_llmnr && self.broadcasts > 0)
+                    .then_some(("Windows Vista or later", None)),
+            ),
+        ];
+        signs.into_iter().find_map(|(sign, guess)| {
+            guess.map(|(text, profile)| SeenSystem { text, profile, sign })
+        })
+    }
+}
+
+fn is_of_printer(name: &[u8]) -> bool {
+    let rest = PRINTERS.iter().find_map(|maker| name.strip_prefix(*maker));
+    rest.is_some_and(|rest| matches!(rest.len(), 6 | 12) && rest.iter().all(u8::is_ascii_hexdigit))
+}
+
+fn by_announcement(said: SeenAnnouncement) -> SystemGuess {
+    let has = |bits| said.server_type.intersects(bits);
+    let is_server = has(ServerType::NT_SERVER | ServerType::PDC | ServerType::BDC);
+    let (text, profile) = match (said.os_version, is_server) {
+        _ if has(ServerType::UNIX) && has(ServerType::NT) => ("Samba", "samba"),
+        _ if has(ServerType::UNIX) => return Some(("Unix file server", None)),
+        _ if has(ServerType::WINDOWS_95) => ("Windows 95, 98 or Me", "w98"),
+        _ if has(ServerType::WFW) => return Some(("Windows for Workgroups", None)),
+        ([3, _], _) => return Some(("Windows NT 3", None)),
+        ([4, 0], _) => ("Windows NT 4.0", "nt40"),
+        ([4, _], _) => ("Samba", "samba"),
+        ([5, 0], _) => ("Windows 2000", "w2k"),
+        ([5, 1], _) => ("Windows XP", "xp"),
+        ([5, 2], _) => ("Windows Server 2003", "w2k3"),
+        ([6, 0 | 1], true) => ("Windows Server 2008", "w2008"),
+        ([6, 0], false) => ("Windows Vista", "vista"),
+        ([6, 1], false) => ("Windows 7", "w7"),
+        ([6, _], true) => ("Windows Server 2012", "w2012"),
+        ([6, _], false) => ("Windows 8", "w8"),
+        ([10, _], true) => ("Windows Server 2016 or later", "w2019"),
+        ([10, _], false) => ("Windows 10 or 11", "w10"),
+        _ => return None,
+    };
+    Some((text, Some(profile)))
+}
+
+fn by_vendor(class: &str) -> SystemGuess {
+    match class {
+        "MSFT 98" => Some(("Windows 98 or Me", Some("w98"))),
+        "MSFT 5.0" => Some(("Windows 2000 or later", None)),
+        _ => None,
+    }
+}
+
+fn by_ttl(seconds: u32) -> SystemGuess {
+    match seconds {
+        300_000 => Some(("Windows", None)),
+        900 => Some(("macOS", None)),
+        0 | 259_200 => Some(("Samba", Some("samba"))),
+        _ => None,
+    }
+}

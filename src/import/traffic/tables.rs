@@ -1,0 +1,149 @@
+//! The tables while they fill, and their bounds. A full table keeps what it has and goes on counting for it.
+
+use super::seen::{SeenAnswers, SeenHost, SeenName, SeenQuestion, SeenServer, SeenTraffic};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_base::WallTime;
+use winstorm_wire::{Captured, NetbiosName, is_a_host};
+
+/// What a table holds, and how many at most. `results/audit` fills the large ones at once.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct TableBound(pub &'static str, pub usize);
+
+const HOSTS: TableBound = TableBound("hosts", 30_000);
+const NAMES: TableBound = TableBound("names of hosts", 180_000);
+const SERVERS: TableBound = TableBound("WINS servers", 1_000);
+pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
+/// The rest is kept for questions with an answer: noise must not push dependence out.
+pub(super) const OPEN_QUESTIONS: TableBound =
+    TableBound("questions that wait for an answer", 140_000);
+pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
+pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 30_000);
+pub(super) const PARTNERS: TableBound = TableBound("pairs of partners", 10_000);
+/// Members and scopes count, so that the bound is one of memory.
+pub(super) const RECORDS: TableBound = TableBound("replicated records", 120_000);
+/// Windows takes twelve WINS servers.
+const LIST: TableBound = TableBound("servers or suffixes of one host", 12);
+/// As many as WINS keeps for a name.
+const ADDRESSES_MAX: usize = 25;
+
+/// The bounds that were reached.
+#[derive(Default, Debug)]
+pub(super) struct FullTables(pub BTreeSet<TableBound>);
+
+#[derive(Default, Debug)]
+pub(super) struct SeenTables {
+    pub seen: SeenTraffic,
+    pub full: FullTables,
+    names: usize,
+}
+
+impl FullTables {
+    pub fn has_room(&mut self, bound: TableBound, length: usize) -> bool {
+        if length >= bound.1 {
+            self.0.insert(bound);
+        }
+        length < bound.1
+    }
+
+    /// The row of a key, which is made if there is room.
+    pub fn row<'t, K: Ord, V>(
+        &mut self,
+        bound: TableBound,
+        table: &'t mut BTreeMap<K, V>,
+        key: K,
+        new: impl FnOnce() -> V,
+    ) -> Option<&'t mut V> {
+        let length = table.len();
+        match table.entry(key) {
+            Entry::Occupied(row) => Some(row.into_mut()),
+            Entry::Vacant(row) => self.has_room(bound, length).then(|| row.insert(new())),
+        }
+    }
+}
+
+impl SeenTables {
+    /// The number of the file that is being read.
+    pub fn file(&self) -> usize {
+        self.seen.files.len()
+    }
+
+    pub fn host(&mut self, address: Ipv4Addr) -> Option<&mut SeenHost> {
+        if !is_a_host(address) {
+            return None;
+        }
+        let file = self.file();
+        let new = || Box::new(SeenHost { file, ..SeenHost::default() });
+        Some(self.full.row(HOSTS, &mut self.seen.hosts, address, new)?)
+    }
+
+    /// Adds to a list of a host what is not in it yet.
+    pub fn list<T: PartialEq>(
+        &mut self,
+        host: Ipv4Addr,
+        list: fn(&mut SeenHost) -> &mut Vec<T>,
+        item: T,
+    ) {
+        match self.host(host).map(list).filter(|list| !list.contains(&item)) {
+            Some(list) if list.len() < LIST.1 => {
+                list.reserve_exact(1);
+                list.push(item);
+            }
+            Some(_) => self.full.0.extend([LIST]),
+            None => {}
+        }
+    }
+
+    pub fn server(&mut self, address: Ipv4Addr) -> Option<&mut SeenServer> {
+        self.full.row(SERVERS, &mut self.seen.servers, address, SeenServer::default)
+    }
+
+    /// A name of the packet's sender.
+    pub fn name(
+        &mut self,
+        packet: &Captured<'_>,
+        name: NetbiosName,
+        is_group: bool,
+    ) -> Option<&mut SeenName> {
+        let (address, place) = (*packet.from.ip(), packet.station as u32 ^ self.file() as u32);
+        if !self.host(address)?.names.contains_key(&name) {
+            self.full.has_room(NAMES, self.names).then(|| self.names += 1)?;
+        }
+        let new = SeenName { address, is_group, is_given_up: false, place };
+        Some(self.host(address)?.names.entry(name).or_insert(new))
+    }
+
+    /// A question, whose time now reaches to this moment.
+    pub fn question(
+        &mut self,
+        bound: TableBound,
+        key: (Ipv4Addr, NetbiosName),
+        time: WallTime,
+    ) -> Option<&mut SeenQuestion> {
+        self.host(key.0)?;
+        let new = || Box::new(SeenQuestion { first: time, ..SeenQuestion::default() });
+        let question = self.full.row(bound, &mut self.seen.questions, key, new)?;
+        (question.first, question.last) = (question.first.min(time), question.last.max(time));
+        Some(question)
+    }
+}
+
+impl SeenAnswers {
+    /// Takes an answer; one without addresses is "no such name".
+    pub(super) fn answer(
+        &mut self,
+        from: Ipv4Addr,
+        addresses: impl Iterator<Item = Ipv4Addr> + Clone,
+    ) {
+        let addresses = addresses.take(ADDRESSES_MAX);
+        if addresses.clone().next().is_none() {
+            self.denied = true;
+            return;
+        }
+        self.from = Some(from);
+        if !addresses.clone().eq(self.addresses.iter().copied()) {
+            self.addresses = addresses.collect();
+        }
+    }
+}

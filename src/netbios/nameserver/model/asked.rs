@@ -1,0 +1,205 @@
+//! What programs, users and administrators ask of a simulated host's names, and what those who watch see.
+
+use super::{At, Names, WinsPart};
+use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
+use crate::nbt::model::NbtNews;
+use crate::nbt::{NameUse, NbtClient, NbtInput, Role};
+use crate::wins::{OperatorAction, WinsInput, WinsServer};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_registry::Registry;
+use winstorm_registry::services::wins::WinsSettings;
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, World};
+use winstorm_wire::name_calls::LookupWay;
+use winstorm_wire::{ScopeId, Suffix};
+
+/// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
+pub fn install_names(
+    world: &mut World,
+    id: HostId,
+    path: &str,
+    netbt: Option<NbtInstall>,
+    wins: Option<(WinsInstall, HardwareSpec)>,
+    sched: &mut Kernel,
+) {
+    let wins = wins.map(|(install, hardware)| {
+        world.add_hardware(id, hardware, path, sched);
+        WinsPart::new(install, path)
+    });
+    let install = netbt.map(Box::new);
+    world.add_service(id, Box::new(Names { install, wins, ..Names::default() }));
+}
+
+/// Installs the server of a cluster on a node, where it starts as a resource. Before the first boot.
+pub fn install_clustered_wins(
+    world: &mut World,
+    id: HostId,
+    path: &str,
+    (install, hardware): (WinsInstall, HardwareSpec),
+    sched: &mut Kernel,
+) {
+    world.add_hardware(id, hardware, path, sched);
+    world.with(id, sched, |names: &mut Names, desk| {
+        names.wins = Some(WinsPart::new(WinsInstall { clustered: true, ..install }, path));
+        names.set_up(desk);
+    });
+}
+
+/// What a host is to those who watch names.
+/// Extends [`Host`] with the accessors of this protocol.
+pub trait NetbiosHostExt {
+    /// Its NetBT client, while it runs.
+    fn nbt(&self) -> Option<&NbtClient>;
+
+    /// The scope of its names now.
+    fn netbios_scope(&self) -> ScopeId;
+
+    /// Whether it is the primary controller of its domain, or was when it last ran.
+    fn is_primary_controller(&self) -> bool;
+
+    /// Its WINS server, while it runs.
+    fn wins(&self) -> Option<&WinsServer>;
+}
+
+impl NetbiosHostExt for Host {
+    fn nbt(&self) -> Option<&NbtClient> {
+        self.service::<Names>()?.netbt()
+    }
+
+    fn netbios_scope(&self) -> ScopeId {
+        self.nbt().map(|nbt| nbt.config().scope.clone()).unwrap_or_default()
+    }
+
+    fn is_primary_controller(&self) -> bool {
+        let install = self.service::<Names>().and_then(|names| names.install.as_ref());
+        install.is_some_and(|install| install.identity.role == Role::PrimaryController)
+    }
+
+    fn wins(&self) -> Option<&WinsServer> {
+        self.service::<Names>()?.wins()
+    }
+}
+
+/// What people do with names. Nothing comes of it at a host that is not on.
+/// Extends [`World`] with the accessors of this protocol.
+pub trait NetbiosWorldExt {
+    /// A program, service or user on a host asks something of its NetBT.
+    fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);
+
+    /// An administrator types other WINS servers in; with none, those of a lease count.
+    fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel);
+
+    /// An administrator switches NetBIOS over TCP/IP off, for good.
+    fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel);
+
+    /// An administrator makes a domain controller the primary one, or a backup: the 1B name goes with the
+    /// role.
+    fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel);
+
+    /// An administrator does something at a WINS server. Nothing if the service does not run.
+    fn operate(&mut self, id: HostId, action: OperatorAction, sched: &mut Kernel);
+
+    /// An administrator stops the WINS service; the host stays on. Nothing if it does not run.
+    fn stop_service(&mut self, id: HostId, sched: &mut Kernel);
+
+    /// An administrator starts the WINS service. Nothing if it runs.
+    fn start_service(&mut self, id: HostId, sched: &mut Kernel);
+}
+
+impl NetbiosWorldExt for World {
+    fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| match input {
+            // Without an address there is no NetBT, and whoever looks for a name finds nobody.
+            NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
+                let (started, addresses) = (desk.time(), (0, 0));
+                desk.tell_news(NbtNews::Resolved {
+                    request,
+                    started,
+                    addresses,
+                    way: LookupWay::DnsNotAsked,
+                });
+            }
+            input => names.tell_netbt(At::Own, input, desk),
+        });
+    }
+
+    fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            let Some(install) = &mut names.install else { return };
+            (install.servers, install.plain.1) = (servers.clone(), servers.clone());
+            if install.plain.0.node_type.is_none() && !install.config.keeps_node_type {
+                // It was H or B only because it had servers, or none.
+                Arc::make_mut(&mut install.config).node_type = None;
+                let config = install.config.clone();
+                names.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+            }
+            names.take_settings(desk);
+        });
+    }
+
+    fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            names.switch.by_hand = true;
+            names.follow_switch(desk);
+        });
+    }
+
+    fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel) {
+        at_names(self, id, sched, |names, desk| {
+            let Some(install) = &mut names.install else { return };
+            let name = install.identity.domain.with_suffix(Suffix::DOMAIN_MASTER);
+            let (role, input) = match primary {
+                true => {
+                    (Role::PrimaryController, NbtInput::AddName { name, kind: NameUse::Unique })
+                }
+                false => (Role::BackupController, NbtInput::RemoveName { name }),
+            };
+            if std::mem::replace(&mut install.identity.role, role) != role {
+                names.tell_netbt(At::Own, input, desk);
+                desk.notify(HostNotice::PrimaryController(primary));
+            }
+        });
+    }
+
+    fn operate(&mut self, id: HostId, action: OperatorAction, sched: &mut Kernel) {
+        // Partners are configuration: they outlive the service, in the registry, from which a cluster's
+        // checkpoints take them to the other nodes.
+        if let OperatorAction::SetPartners(partners) = &action {
+            let settings = self.with(id, sched, |names: &mut Names, _| {
+                let config = &mut names.wins.as_mut()?.install.config;
+                config.partners.clone_from(partners);
+                Some(wins_keys::settings_of(config))
+            });
+            if let Some(now) = settings.flatten() {
+                let change = |registry: &mut Registry| {
+                    let mut settings = WinsSettings::read(registry).is;
+                    (settings.pull_from, settings.push_to) = (now.pull_from, now.push_to);
+                    // A registry without room keeps the old ones.
+                    let _ = settings.write(registry);
+                };
+                self.edit_registry(id, change, sched);
+            }
+        }
+        at_names(self, id, sched, |names, desk| names.tell_wins(WinsInput::Operator(action), desk));
+    }
+
+    fn stop_service(&mut self, id: HostId, sched: &mut Kernel) {
+        at_names(self, id, sched, Names::stop_wins);
+    }
+
+    fn start_service(&mut self, id: HostId, sched: &mut Kernel) {
+        at_names(self, id, sched, Names::start_wins);
+    }
+}
+
+fn at_names(
+    world: &mut World,
+    id: HostId,
+    sched: &mut Kernel,
+    act: impl FnOnce(&mut Names, &mut Desk<'_>),
+) {
+    if world.host(id).life() == Life::On {
+        world.with(id, sched, act);
+    }
+}

@@ -1,0 +1,474 @@
+//! Port 137 of a simulated host: [`NameHost`] with a simulated processor, disk and network.
+//!
+//! A host has one for its own addresses, and one for each further address that a cluster brings: as on
+//! Windows, each such address has a NetBT of its own. Its WINS server, if it has one, stands beside the first
+//! of them, or at the address of the cluster that it belongs to.
+
+mod acting;
+pub mod asked;
+mod ports;
+pub mod scenario;
+mod store;
+mod switching;
+mod table_store;
+mod wins;
+
+pub use asked::{install_clustered_wins, install_names};
+pub use ports::open_ports;
+pub use store::SimulatedStore;
+pub use table_store::TableStore;
+pub use wins::{DATABASE_FILE, ServiceStop};
+
+use super::netbt_keys::NetBtKeys;
+use super::{NameHost, NbtInstall};
+use crate::nbt::model::NbtNews;
+use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
+use crate::wins::{WinsInput, WinsServer};
+use crate::wire::discovery::PORT as DISCOVERY_PORT;
+use acting::Acting;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use wins::WinsPart;
+use winstorm_base::{SimTime, earliest};
+use winstorm_registry::services::wins::SERVICE as WINS;
+use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
+use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
+use winstorm_sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
+use winstorm_wire::ScopeId;
+use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
+
+/// NetBT, and WINS where it is installed, on a simulated host.
+#[derive(Debug, Default)]
+pub struct Names {
+    install: Option<Box<NbtInstall>>,
+    /// What the registry said of NetBT when the host was set up.
+    keys: Option<Box<NetBtKeys>>,
+    /// What the network says of its name servers, node type and scope, for a host that is told nothing else.
+    learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
+    switch: switching::NetbiosSwitch,
+    own: NameHost,
+    further: Vec<Further>,
+    wins: Option<Box<WinsPart>>,
+}
+
+/// Configurations that differ from those installed in what a lease says, shared by all who have them.
+#[derive(Default)]
+struct Learnt(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
+
+/// A further address of the host.
+#[derive(Debug)]
+struct Further {
+    number: u16,
+    interface: InterfaceId,
+    host: NameHost,
+}
+
+/// Which of a host's addresses: its own, or a further one by its place.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum At {
+    Own,
+    Further(usize),
+}
+
+impl Names {
+    /// The host's own NetBT, while the host runs.
+    pub fn netbt(&self) -> Option<&NbtClient> {
+        self.own.netbt()
+    }
+
+    /// The WINS server, while it runs.
+    #[inline]
+    pub fn wins(&self) -> Option<&WinsServer> {
+        self.beside_wins().wins()
+    }
+
+    /// Why WINS is not running, if its host is up and it is not.
+    pub fn wins_stopped(&self) -> Option<&ServiceStop> {
+        self.wins.as_ref().and_then(|part| part.stopped.as_ref())
+    }
+
+    /// Whether its WINS server is a cluster's.
+    pub fn is_clustered(&self) -> bool {
+        self.wins.as_ref().is_some_and(|part| part.install.clustered)
+    }
+
+    /// The machines beside which the WINS server stands.
+    #[inline]
+    fn beside_wins(&self) -> &NameHost {
+        match self.seat() {
+            At::Own => &self.own,
+            At::Further(place) => &self.further[place].host,
+        }
+    }
+
+    fn beside_wins_mut(&mut self) -> &mut NameHost {
+        match self.seat() {
+            At::Own => &mut self.own,
+            At::Further(place) => &mut self.further[place].host,
+        }
+    }
+
+    /// Where the WINS server stands.
+    #[inline]
+    fn seat(&self) -> At {
+        let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
+        let seat = place.and_then(|p| self.further.iter().position(|f| f.interface == p.interface));
+        seat.map_or(At::Own, At::Further)
+    }
+
+    /// Lets the machines at one of the addresses act, and does what has to follow.
+    fn act(
+        &mut self,
+        at: At,
+        desk: &mut Desk<'_>,
+        input: impl FnOnce(&mut NameHost, winstorm_base::Now, &mut Acting<'_, '_>),
+    ) {
+        let now = desk.now();
+        let has_wins = self.wins.is_some() && at == self.seat();
+        let (host, further) = match at {
+            At::Own => (&mut self.own, None),
+            At::Further(place) => match self.further.get_mut(place) {
+                Some(further) => (&mut further.host, Some((further.number, further.interface))),
+                None => return,
+            },
+        };
+        let wins = self.wins.as_deref_mut().filter(|_| has_wins);
+        let mut fx = Acting { desk, further, wins, after: Default::default() };
+        input(host, now, &mut fx);
+        let after = fx.after;
+        if !after.inputs.is_empty() {
+            after.inputs.into_iter().for_each(|input| self.tell_wins(input, desk));
+        }
+        if after.failed {
+            return self.wins_fell(ServiceStop::Fault, desk);
+        }
+        if has_wins {
+            self.after_wins(desk);
+        }
+        if after.stopped && desk.life() == Life::ShuttingDown {
+            self.stop_wins(desk);
+            desk.stopped();
+        } else if after.stopped {
+            self.has_left(desk);
+        }
+    }
+
+    fn tell_netbt(&mut self, at: At, input: NbtInput<'_>, desk: &mut Desk<'_>) {
+        self.act(at, desk, |host, now, fx| host.tell_netbt(input, now, fx));
+    }
+
+    fn tell_wins(&mut self, input: WinsInput<'_>, desk: &mut Desk<'_>) {
+        self.act(self.seat(), desk, |host, now, fx| host.tell_wins(input, now, fx));
+    }
+
+    /// NetBT learns that its host has another address; one that stands still learns it when it goes on.
+    fn learn_address(&mut self, desk: &mut Desk<'_>) {
+        let address = desk.adapter().2;
+        let knows = self.own.netbt().is_none_or(|netbt| netbt.address() == address);
+        if let Some(install) = self.install.as_ref().filter(|_| !knows) {
+            let servers = self.servers(&install.servers);
+            let input = NbtInput::AddressChanged { address, servers: &servers };
+            self.tell_netbt(At::Own, input, desk);
+        }
+    }
+
+    /// The name servers: those that were set, or else those that the network names.
+    fn servers(&self, set: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
+        let learnt = self.learnt.as_ref().filter(|_| set.is_empty());
+        learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
+    }
+
+    /// How names are resolved: as was set, or else as the network says.
+    fn config(&self, set: Arc<NbtConfig>, desk: &mut Desk<'_>) -> Arc<NbtConfig> {
+        let Some((_, node_type, scope)) = self.learnt.as_deref() else { return set };
+        let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
+        let scope = if set.keeps_scope { &set.scope } else { scope };
+        if (node_type, scope) == (set.node_type, &set.scope) {
+            return set;
+        }
+        let known = &mut desk.shared::<Learnt>().0;
+        let fits = |(of, made): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
+            Arc::ptr_eq(of, &set) && made.node_type == node_type && made.scope == *scope
+        };
+        if let Some((_, made)) = known.iter().find(fits) {
+            return made.clone();
+        }
+        let made =
+            Arc::new(NbtConfig { node_type, scope: scope.clone(), ..NbtConfig::clone(&set) });
+        known.push((set, made.clone()));
+        made
+    }
+
+    /// NetBT takes the servers, node type and scope that hold now.
+    fn take_settings(&mut self, desk: &mut Desk<'_>) {
+        let (Some(install), Some(netbt)) =
+            (&self.install, self.netbt().filter(|_| !self.switch.is_leaving))
+        else {
+            return;
+        };
+        let (servers, from) = (self.servers(&install.servers), netbt.current_server());
+        let config = self.config(netbt.config().clone(), desk);
+        if !Arc::ptr_eq(&config, netbt.config()) {
+            self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+        }
+        self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
+        let to = self.netbt().and_then(NbtClient::current_server);
+        if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
+            desk.tell_news(NbtNews::ServerSwitched { from, to });
+        } else if from != to {
+            desk.tell_news(NbtNews::HasServer(to.is_some()));
+        }
+    }
+
+    /// A proxy agent hears all broadcasts of a subnet, or does not any more.
+    fn overhear(&self, on: SubnetId, wants: bool, desk: &mut Desk<'_>) {
+        if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
+            desk.overhear(on, PORT, wants);
+        }
+    }
+
+    /// Whether this is a query that the host's own server would answer if it ran. NetBT says nothing then,
+    /// unless the name is its own: a stopped service costs its clients their whole time-out.
+    fn is_for_stopped_server(&self, bytes: &[u8]) -> bool {
+        let is_stopped = self.wins.is_some() && !self.is_clustered() && self.wins().is_none();
+        let is_own = |name| self.netbt().is_some_and(|netbt| netbt.holds_on(&name, None));
+        is_stopped
+            && NamePacket::decode(bytes).is_ok_and(|packet| {
+                let is_query = packet.opcode() == Opcode::Query && packet.flags.recursion_desired();
+                is_query && packet.question.is_some_and(|question| !is_own(question.name))
+            })
+    }
+
+    /// The place of a further address.
+    fn place_of(&self, number: u16) -> Option<usize> {
+        self.further.iter().position(|further| further.number == number)
+    }
+}
+
+/// The names that are held at an address are listened for, or are not any more.
+fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut Desk<'_>) {
+    for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
+        ports::listen(desk, on, &own.name, own.kind, listens);
+    }
+}
+
+impl Service for Names {
+    fn hears(&self, port: u16) -> bool {
+        port == PORT || port == DISCOVERY_PORT && self.wins.is_some()
+    }
+
+    fn is_called(&self, name: &str) -> bool {
+        name == WINS && self.is_clustered()
+    }
+
+    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+        let (from, to, bytes) = (heard.from, *heard.to.ip(), heard.bytes);
+        if heard.to.port() == DISCOVERY_PORT {
+            if !heard.broadcast || desk.reaches_host(heard) {
+                self.tell_wins(WinsInput::Discovery { from, bytes }, desk);
+            }
+            return None;
+        }
+        let input = || NbtInput::Datagram { from, broadcast: heard.broadcast, bytes };
+        if heard.broadcast {
+            if desk.reaches_host(heard) {
+                self.tell_netbt(At::Own, input(), desk);
+            }
+            for place in 0..self.further.len() {
+                if desk.reaches(heard, self.further[place].interface) {
+                    self.tell_netbt(At::Further(place), input(), desk);
+                }
+            }
+            return None;
+        }
+        let is_at = |further: &Further| desk.place_of(further.interface).2 == to;
+        let at = self.further.iter().position(is_at).map_or(At::Own, At::Further);
+        let (first, runs) = (desk.adapter().2, at == self.seat() && self.wins().is_some());
+        let Some(part) = self.wins.as_mut().filter(|part| runs && part.hears(to, first)) else {
+            if at != At::Own || !self.is_for_stopped_server(bytes) {
+                self.tell_netbt(at, input(), desk);
+            }
+            return None;
+        };
+        part.note_asked_adapter(from, to, first);
+        let waiting = desk.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
+        let mut work = None;
+        self.act(at, desk, |host, now, fx| {
+            work = host.arrives(from, bytes, waiting as u32, now, fx);
+        });
+        work
+    }
+
+    fn overheard(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+        let Some((_, on, address)) = desk.heard_at(heard) else { return };
+        let mask = desk.netmask_of(on);
+        let subnet = OwnSubnet { network: address & mask, mask };
+        self.tell_netbt(
+            At::Own,
+            NbtInput::Overheard { from: heard.from, subnet, bytes: heard.bytes },
+            desk,
+        );
+    }
+
+    fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+        self.act(self.seat(), desk, |host, now, fx| host.serve(heard.from, heard.bytes, now, fx));
+    }
+
+    fn refuses(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
+        let part = self.wins.as_ref().filter(|_| self.wins().is_some());
+        port == DISCOVERY_PORT && part.is_some_and(|part| !part.hears(at, host.address()))
+    }
+
+    fn stream(&mut self, stream: TcpStreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
+        use StreamEvent::*;
+        let Some(part) = &mut self.wins else { return };
+        let stream = part.number_of(stream, event.is_last());
+        let input = match event {
+            Connected => WinsInput::StreamConnected { stream },
+            Refused => WinsInput::StreamRefused { stream },
+            Opened(peer, _) => WinsInput::StreamOpened { stream, peer: *peer.ip() },
+            Data(bytes) => WinsInput::StreamData { stream, bytes },
+            Closed | Reset | TimedOut => WinsInput::StreamClosed { stream },
+        };
+        self.tell_wins(input, desk);
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        let wins = self.wins.as_ref().map(|part| part.next_deadline());
+        let mut next = earliest(&[self.own.next_deadline(), wins]);
+        for further in &self.further {
+            next = earliest(&[next, further.host.next_deadline()]);
+        }
+        next
+    }
+
+    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+        self.wins_deadlines(desk);
+        self.act(At::Own, desk, |host, now, fx| host.on_deadline(now, fx));
+        for place in 0..self.further.len() {
+            self.act(At::Further(place), desk, |host, now, fx| host.on_deadline(now, fx));
+        }
+    }
+
+    fn set_up(&mut self, desk: &mut Desk<'_>) {
+        self.keys = desk.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
+        if let Some(part) = &self.wins {
+            // A new registry has room for it.
+            desk.set_up_registry(|registry| {
+                let _ = super::wins_keys::complete(registry, &part.install.config);
+            });
+        }
+    }
+
+    fn boot(&mut self, desk: &mut Desk<'_>) {
+        self.switch.has_left = self.is_switched_off();
+        if let Some(install) = self.install.as_ref().filter(|_| !self.switch.has_left) {
+            let addresses: Vec<Ipv4Addr> = desk.adapters().map(|(.., address)| address).collect();
+            // Transaction ids start anywhere: two boots of a host must not repeat each other's.
+            let ids = (desk.host().0 as u16)
+                .wrapping_mul(0x9E37)
+                .wrapping_add((desk.boots() as u16).wrapping_mul(0x3D4D));
+            let (config, servers) = match (&self.keys, desk.registry()) {
+                (Some(keys), Some(registry)) => keys.started(&NetBtKeys::read(registry), install),
+                _ => (install.config.clone(), install.servers.clone()),
+            };
+            let (config, servers) = (self.config(config, desk), self.servers(&servers));
+            let netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
+            self.own = NameHost::new(Some(netbt));
+            for (_, on, _) in Vec::from_iter(desk.adapters()) {
+                self.overhear(on, true, desk);
+            }
+        }
+        self.start_wins_in_time(desk);
+        self.tell_netbt(At::Own, NbtInput::Boot, desk);
+    }
+
+    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
+        if self.own.netbt().is_some() {
+            self.tell_netbt(At::Own, NbtInput::ShutDown, desk);
+            return false;
+        }
+        self.stop_wins(desk);
+        true
+    }
+
+    fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
+        self.close_ears(desk);
+        (self.switch.is_leaving, self.switch.has_left) = (false, false);
+        if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
+            // Closing the database would write to it, which a dead machine does not.
+            place.lease.give_up();
+        }
+        self.wins_gone(desk);
+        if let Some(part) = &mut self.wins {
+            part.place = None;
+        }
+        for further in std::mem::take(&mut self.further) {
+            listen(&further.host, desk.place_of(further.interface).1, false, desk);
+        }
+        self.own = NameHost::default();
+    }
+
+    fn resumed(&mut self, desk: &mut Desk<'_>) {
+        self.learn_address(desk);
+    }
+
+    fn disk_has_room(&mut self, desk: &mut Desk<'_>) {
+        if self.wins_stopped().is_some() {
+            self.start_wins(desk);
+        }
+    }
+
+    fn moved(&mut self, from: SubnetId, desk: &mut Desk<'_>) {
+        let runs_wins = self.wins().is_some();
+        for (on, listens) in [(from, false), (desk.adapter().1, true)] {
+            listen(&self.own, on, listens, desk);
+            self.overhear(on, listens, desk);
+            ports::listen_for_servers(desk, on, listens && runs_wins);
+        }
+        if matches!(desk.life(), Life::On | Life::ShuttingDown) {
+            self.learn_address(desk);
+        }
+    }
+
+    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+        match *notice {
+            HostNotice::AddressUp { number, interface, has_names } => {
+                // No two clients of a host begin with the same transaction ids.
+                let ids =
+                    (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
+                let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
+                let own = self.own.netbt().filter(|_| has_names);
+                let netbt = own.map(|own| own.for_address(desk.place_of(interface).2, ids));
+                self.further.push(Further { number, interface, host: NameHost::new(netbt) });
+                self.tell_netbt(At::Further(self.further.len() - 1), NbtInput::Boot, desk);
+            }
+            HostNotice::AddressDown { number, .. } => {
+                let Some(place) = self.place_of(number) else { return };
+                // Names that are still there are not released.
+                let gone = self.further.remove(place);
+                listen(&gone.host, desk.place_of(gone.interface).1, false, desk);
+            }
+            HostNotice::Name { number, name, wanted } => {
+                let Some(place) = self.place_of(number) else { return };
+                let input = match wanted {
+                    true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
+                    false => NbtInput::RemoveName { name },
+                };
+                self.tell_netbt(At::Further(place), input, desk);
+            }
+            HostNotice::NameCall(call) => self.called(call, desk),
+            HostNotice::Network { ref name_servers, node_type, ref scope, netbios_off, .. } => {
+                self.learnt = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
+                self.switch.by_lease = netbios_off;
+                self.follow_switch(desk);
+                self.take_settings(desk);
+            }
+            HostNotice::Run(ref name, Some(ref place)) if self.is_called(name) => {
+                self.run_wins(place.clone(), desk);
+            }
+            HostNotice::Halt(ref name, how) if self.is_called(name) => self.halt_wins(how, desk),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Port 137 in scenarios: NetBT and WINS are one service of a host, so they are read, explained and installed
+//! together. What each of them is told stands in its own folder.
+
+use super::{install_names, open_ports};
+use crate::nameserver::NbtInstall;
+use crate::nbt::Identity;
+use crate::nbt::model::explain::{client_lines, domains, more_names};
+use crate::nbt::model::plan::{NbtPlan, NbtPlanExt};
+use crate::nbt::model::promised::NameHoldersExt;
+use crate::nbt::model::reading::{
+    check_client_edit, needs_netbt, new_client, read_client, read_domain, read_domains,
+};
+use crate::nbt::model::remarks::remarks_on_clients;
+use crate::nbt::model::words::{CLIENT, DOMAIN};
+use crate::wins::model::explain::server_lines;
+use crate::wins::model::plan::{WinsPlanExt, wins_install};
+use crate::wins::model::reading::{new_server, read_server};
+use crate::wins::model::registry::check_server_edit;
+use crate::wins::model::remarks::remarks_on_servers;
+use crate::wins::model::words::SERVER;
+use std::sync::Arc;
+use winstorm_registry::services::{netbt, wins};
+use winstorm_scenario::document::{Span, Table, text_node};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Brought, key};
+use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::{
+    Build, Explained, FaultPlan, HostRef, IdleService, IfOwn, Plan, Protocol, RawWorld, ReadPass,
+    Setup, Sort, Values, Words, WorldPlan, host_row,
+};
+use winstorm_wire::NameError;
+
+/// What the two bring together.
+pub static NAMES: Protocol = Protocol {
+    other_words: &[
+        (
+            &[
+                "dns",
+                "nameserver",
+                "name_server",
+                "name_servers",
+                "primary",
+                "secondary",
+                "tertiary",
+            ],
+            &["servers"],
+        ),
+        (
+            &["wins_server", "wins_servers", "primary_wins", "secondary_wins", "wins", "server"],
+            &["servers", "server"],
+        ),
+        (&["workgroup", "domain_name", "nt_domain"], &["domain"]),
+        (&["master_browser"], &["browser", "local_master"]),
+        (&["netbios", "netbt", "nbtcp"], &["nbt"]),
+        (
+            &["peer", "peers", "neighbor", "neighbors", "partner", "replication"],
+            &["partners", "partner"],
+        ),
+        (
+            &["ttl", "refresh", "refresh_interval", "refreshinterval", "lease", "renewal"],
+            &["renewal_interval", "initial_refresh"],
+        ),
+        (&["replication_interval", "sync_interval"], &["pull_interval"]),
+        (&["static", "static_mappings", "mappings", "records"], &["statics"]),
+        (&["hosts_file", "lmhosts_file"], &["lmhosts"]),
+        (&["retries", "attempts", "tries", "max_retries"], &["server_tries", "challenge_tries"]),
+        (&["cache", "cache_ttl", "cache_timeout"], &["cache_life"]),
+        (&["ping", "resolve", "nslookup", "nbtstat", "query", "queries"], &["lookup", "lookups"]),
+        (&["login", "logon"], &["log_on"]),
+        (&["logout", "logoff"], &["log_off"]),
+        (&["scope_id", "scopeid", "netbios_scope"], &["scope"]),
+        (&["wins_proxy", "enable_proxy", "proxy_agent"], &["proxy"]),
+        (&["sync", "replicate_now", "push", "pull"], &["replicate"]),
+        (&["success", "success_rate", "availability"], &["lookup_success"]),
+        (&["response_time", "lookup_latency"], &["lookup_time"]),
+        (&["converged", "consistent", "in_sync"], &["databases_agree"]),
+        (
+            &["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"],
+            &["lookup_time"],
+        ),
+        (
+            &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
+            &["server_timeout", "challenge_interval"],
+        ),
+        (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
+    ],
+    setup: Some(&NameSetup),
+    checks: &[|build| remarks_on_clients(build), |build| remarks_on_servers(build)],
+    ..Protocol::NOTHING
+};
+
+static KEYS: &[Brought] = &[
+    Brought {
+        to: "a scenario",
+        behind: "router",
+        keys: &[key(
+            "domain",
+            Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
+            "Domains, workgroups.",
+        )],
+    },
+    Brought {
+        to: "a host",
+        behind: "on",
+        keys: &[
+            key("nbt", Either(&[Switch, Table(&CLIENT)]), "NetBIOS over TCP/IP. Default: on."),
+            key("wins", Either(&[Switch, Table(&SERVER)]), "The WINS service. Default: none."),
+        ],
+    },
+    Brought {
+        to: "a host",
+        behind: "computer",
+        keys: &[
+            key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
+            key(
+                "user",
+                Either(&[Text, Named("host", &Text)]),
+                "Who logs on at boot; {n} stands for the host's number. Or hosts of the entry, each with its user.",
+            ),
+            key("group_names", List(&Text), "Group names it registers too."),
+        ],
+    },
+];
+
+/// What all hosts with a server of their own are called.
+const SERVERS: [&str; 2] = ["wins-servers", "wins servers"];
+
+struct NameSetup;
+
+impl Setup for NameSetup {
+    fn keys(&self) -> &'static [Brought] {
+        KEYS
+    }
+
+    fn sort_of(&self, table: &str) -> Option<Sort> {
+        (table == "domain").then_some(Sort::Ground)
+    }
+
+    fn sets_apart(&self, host: &Table) -> bool {
+        host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
+    }
+
+    fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {
+        let (runs_wins, group) = (self.sets_apart(entry), build.plan.hosts[host.index()].group);
+        if runs_wins {
+            new_server(build, host, entry);
+        }
+        new_client(build, host, entry, number);
+        let is_client = !runs_wins && build.plan.nbt_of(host).is_some();
+        build.plan.groups[group.index()].are_clients |= is_client;
+    }
+
+    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+        match pass {
+            ReadPass::Ground => read_domains(build),
+            ReadPass::Joined => {}
+            ReadPass::Settings => {
+                for (host, table) in build.first_hosts() {
+                    read_client(build, host, table.inner("nbt"));
+                    let Some(mut wins) = build.plan.own_wins(host).cloned() else { continue };
+                    read_server(build, [host; 2], &mut wins, table.inner("wins"));
+                    build.plan.set_part_of_group(host, wins);
+                }
+            }
+        }
+    }
+
+    fn sets(&self, _: &WorldPlan) -> &'static [&'static str] {
+        &[SERVERS[0], "domain NAME"]
+    }
+
+    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+        if SERVERS.contains(&text) {
+            let all = build.plan.host_refs();
+            return Some(Some(all.filter(|&host| build.plan.own_wins(host).is_some()).collect()));
+        }
+        let domain = read_domain(build, &text_node(text.strip_prefix("domain ")?.trim(), span));
+        Some(domain.map(|domain| build.plan.members_of(domain).collect()))
+    }
+
+    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+        SERVERS.contains(&text) && matches!(sort, Sort::Host | Sort::Joined)
+    }
+
+    fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {
+        if let Some(&mute) = hosts.iter().find(|&&host| !build.plan.finds_names(host)) {
+            needs_netbt(build, mute, span);
+        }
+    }
+
+    fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
+        let mut idle = Vec::new();
+        // In a cluster, checkpoints carry the values from node to node.
+        if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
+            idle.push((wins::SERVICE, "the host runs no WINS; add `wins = true`"));
+        }
+        if plan.nbt_of(host).is_none() {
+            idle.push((netbt::SERVICE, "the host has no NetBIOS over TCP/IP"));
+        }
+        idle
+    }
+
+    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {
+        check_client_edit(build, hosts, written);
+        check_server_edit(build, hosts, written);
+    }
+
+    fn measured(&self, plan: &WorldPlan, word: &str, _: Option<&str>) -> Option<Vec<String>> {
+        (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
+    }
+
+    fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
+        let servers = plan.wins_servers().count();
+        let heals = faults.iter().any(|fault| fault.length().is_some());
+        // Who is meant by words about a moment may be a server.
+        let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
+        let hits_server = hit.any(|&host| plan.server_on(host).is_some());
+        let (there, why) = match needs {
+            Needs::Nothing
+            | Needs::LookUps
+            | Needs::Withholding
+            | Needs::Exceeding
+            | Needs::Zones
+            | Needs::Change
+            | Needs::Lists
+            | Needs::ListRequests => return None,
+            Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
+            Needs::Server => (servers > 0, "no host runs WINS"),
+            Needs::ServerHit => (hits_server, "that fault hits no WINS server"),
+            Needs::HealAndTwoServers if servers > 1 => {
+                (heals, "that fault never ends: give it `lasts`")
+            }
+            Needs::TwoServers | Needs::HealAndTwoServers => {
+                (servers > 1, "it takes two WINS servers")
+            }
+        };
+        (!there).then_some(why)
+    }
+
+    fn explain(&self, plan: &Plan, said: &mut Explained) {
+        let (words, mut servers) = (&Words { plan }, Vec::new());
+        for (host, hosts) in plan.by_group() {
+            if let Some(wins) = plan.own_wins(host) {
+                let lines =
+                    [server_lines(words, wins), client_lines(words, host, "its client has")];
+                servers.push(host_row(plan, host, lines.concat()));
+            } else {
+                let lines = said.of_hosts.entry(hosts[0].group).or_default();
+                lines.extend(client_lines(words, host, ""));
+                lines.extend(more_names(words, host, hosts.len()));
+            }
+        }
+        said.before_hosts.extend([("domains", domains(plan)), ("WINS servers", servers)]);
+        said.needs_code_page |= plan.has_national_names();
+    }
+
+    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+        let plan = raw.plan;
+        open_ports(raw.world);
+        for (first, hosts) in plan.by_group() {
+            let shared = plan.nbt_of(first).map(shared_client);
+            for (host, own) in (first.0..).map(HostRef).zip(hosts) {
+                let nbt =
+                    shared.as_ref().map(|client| plan.identity(host).map(client)).transpose()?;
+                let wins = plan.own_wins(host).map(|wins| wins_install(plan, wins, own.address));
+                let wins = wins.map(|wins| (wins, plan.group_of(host).hardware()));
+                let path = format!("host/{}", own.name);
+                install_names(raw.world, host.id(), &path, nbt, wins, raw.sched);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The clients of a group, which have one copy of all but who they are.
+fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
+    let plain = (Arc::new(nbt.plain_config()), Arc::<[_]>::from(&nbt.plain.servers[..]));
+    let set_up = (Arc::new(nbt.config()), Arc::<[_]>::from(&nbt.server_addresses[..]));
+    move |identity| {
+        let (config, servers) = set_up.clone();
+        NbtInstall { config, identity, servers, plain: plain.clone() }
+    }
+}

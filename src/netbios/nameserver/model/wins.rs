@@ -1,0 +1,395 @@
+//! The WINS service of a simulated host: its database on the disk, its adapters, and how it begins and ends.
+//!
+//! A server hears on every adapter that NetBT is bound to and answers from the address that was asked. Until
+//! NT 3.51 SP4 it heard on the first alone (Q121003), and SP4 answered from the first whatever was asked,
+//! which clients do not take for an answer (Q152705). A clustered server has one address, which moves.
+
+use super::store::SimulatedStore;
+use super::{At, Names, ports};
+use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
+use crate::wins::model::{PrintFollower, WinsNews};
+use crate::wins::{
+    About, CommitMode, Observation, RecordPool, StreamId, WinsConfig, WinsEvent, WinsInput,
+    WinsProfile, WinsServer,
+};
+use crate::wire::replication::PORT as REPLICATION_PORT;
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::SimTime;
+use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
+use winstorm_sim::disk::Drive;
+use winstorm_sim::net::TcpStreamId;
+use winstorm_sim::{Adapter, Death, Desk, HostNotice, LogEntry, ServicePlace, What};
+use winstorm_wire::NetbiosName;
+
+/// The database's file on the host's disk, named as Windows names it.
+pub const DATABASE_FILE: &str = "wins/wins.mdb";
+
+/// Why the WINS service is not running on a host that is up.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ServiceStop {
+    /// The database could not be opened or written.
+    Database(String),
+    /// The service failed by itself (Q155701).
+    Fault,
+}
+
+/// What belongs to the WINS service and outlives its process, or lies outside of it.
+#[derive(Debug)]
+pub(super) struct WinsPart {
+    pub(super) install: WinsInstall,
+    /// Its chance begins so.
+    path: String,
+    pub(super) store: SimulatedStore,
+    pub(super) stopped: Option<ServiceStop>,
+    /// Where it runs, if it is a cluster's and this is its owner.
+    pub(super) place: Option<ServicePlace>,
+    /// When the disk is done with the commit under way, when the next one begins, and when a service that
+    /// starts late starts.
+    written_at: SimTime,
+    commit_at: SimTime,
+    start_at: SimTime,
+    /// Outgoing streams by the server's number; accepted ones share theirs with the stack.
+    pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
+    /// Clients that last asked another adapter than the first, with its address.
+    asked_beside: BTreeMap<SocketAddrV4, Ipv4Addr>,
+    pub(super) prints: PrintFollower,
+    /// Names whose records may have changed, and whether the change was that one came.
+    touched: Vec<(NetbiosName, bool)>,
+    /// Whether the last thing observed was a record's change of state.
+    has_turned: bool,
+    /// Of the server that runs, or ran last.
+    profile: WinsProfile,
+}
+
+impl WinsPart {
+    pub(super) fn new(install: WinsInstall, host_path: &str) -> Box<WinsPart> {
+        Box::new(WinsPart {
+            path: format!("{host_path}/wins"),
+            store: SimulatedStore::new(install.clustered || install.has_file),
+            stopped: None,
+            place: None,
+            written_at: SimTime::MAX,
+            commit_at: SimTime::MAX,
+            start_at: SimTime::MAX,
+            outgoing: BTreeMap::new(),
+            asked_beside: BTreeMap::new(),
+            prints: PrintFollower::default(),
+            touched: Vec::new(),
+            has_turned: false,
+            profile: install.config.profile.clone(),
+            install,
+        })
+    }
+
+    pub(super) fn next_deadline(&self) -> SimTime {
+        self.written_at.min(self.commit_at).min(self.start_at)
+    }
+
+    /// Whether a server that runs beside the host's own NetBT hears what comes to this address of the host.
+    pub(super) fn hears(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
+        self.place.is_some() || at == first || !self.profile.serves_first_adapter
+    }
+
+    /// Remembers which adapter a client asks, if it is not the first: there it waits for the answer.
+    pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
+        if to != first && self.place.is_none() {
+            self.asked_beside.insert(from, to);
+        } else if !self.asked_beside.is_empty() {
+            self.asked_beside.remove(&from);
+        }
+    }
+
+    /// Where an answer leaves from.
+    pub(super) fn way_to(&self, to: SocketAddrV4, desk: &Desk<'_>) -> Adapter {
+        let asked = self.asked_beside.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
+        let asked = asked.and_then(|&asked| desk.adapters().find(|(.., own)| *own == asked));
+        asked.unwrap_or_else(|| desk.adapter())
+    }
+
+    /// The address from which the service opens a stream to a partner.
+    pub(super) fn pulls_from(&self, partner: Ipv4Addr, desk: &Desk<'_>) -> Ipv4Addr {
+        match self.profile.pulls_by_route {
+            true => desk.way_to(partner).2,
+            false => desk.adapter().2,
+        }
+    }
+
+    /// The server's number of a stream of the stack. What has ended is forgotten.
+    pub(super) fn number_of(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
+        let outgoing = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream).map(|(&n, _)| n);
+        if let Some(number) = outgoing.filter(|_| has_ended) {
+            self.outgoing.remove(&number);
+        }
+        outgoing.unwrap_or(StreamId(stream.0))
+    }
+
+    /// The stack's number of a stream of the server.
+    pub(super) fn tcp_number(&self, stream: StreamId) -> Option<TcpStreamId> {
+        match stream.is_outgoing() {
+            true => self.outgoing.get(&stream).copied(),
+            false => Some(TcpStreamId(stream.0)),
+        }
+    }
+
+    pub(super) fn observed(&mut self, observation: &Observation, desk: &mut Desk<'_>) {
+        let turns = matches!(observation, Observation::State { .. });
+        let has_turned = std::mem::replace(&mut self.has_turned, turns);
+        let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
+        match *observation {
+            // Both are said of one change.
+            Observation::ReplicaApplied { name, .. } if has_turned && is_last(name) => {}
+            Observation::State { name, .. }
+            | Observation::MembersChanged { name }
+            | Observation::VersionAssigned { name, .. }
+            | Observation::ReplicaApplied { name, .. }
+                if self.touched.last() != Some(&(name, false)) =>
+            {
+                let is_new = matches!(observation, Observation::State { before: None, .. });
+                self.touched.push((name, is_new));
+            }
+            Observation::Logged(event, about) => self.log(event, about, desk),
+            _ => {}
+        }
+    }
+
+    fn log(&self, event: WinsEvent, about: About, desk: &mut Desk<'_>) {
+        if let Some(id) = event.number(self.profile.version) {
+            let About { name, peer } = about;
+            desk.tell(What::Logged(LogEntry { name, peer, ..LogEntry::new(id, event.words()) }));
+        }
+    }
+
+    /// Where its database is.
+    fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> Option<Drive<'a>> {
+        desk.drive(self.place.as_ref(), DATABASE_FILE)
+    }
+
+    /// Hands what was written to the device: when it will be done, if there was anything.
+    fn submit(&self, desk: &Desk<'_>) -> Option<SimTime> {
+        self.drive(desk)?.submit(desk.time())
+    }
+
+    /// How the service is configured now: as installed, except for what the registry says since.
+    fn config(&self, address: Ipv4Addr, desk: &Desk<'_>) -> WinsConfig {
+        let mut config = self.install.config.clone();
+        config.address = address;
+        if let Some(registry) = desk.registry() {
+            let plain = self.install.plain_profile.clone();
+            let installed = std::mem::replace(&mut config.profile, plain);
+            wins_keys::take_over(&mut config, &WinsSettings::read(registry).is);
+            if installed.validate().is_ok() && config.profile.validate().is_err() {
+                // Somebody wrote what the service does not take: it stays with what it had.
+                config.profile = installed;
+            }
+        }
+        config
+    }
+}
+
+/// Database.
+impl Names {
+    /// The server has acted: tells which records it has touched, and commits what it stored.
+    pub(super) fn after_wins(&mut self, desk: &mut Desk<'_>) {
+        let Some(part) = &mut self.wins else { return };
+        if let Some(difference) = part.prints.take_difference() {
+            desk.tell_news(WinsNews::Changed(difference));
+        }
+        for (name, is_new) in part.touched.drain(..) {
+            desk.tell_news(WinsNews::Record { name, is_new });
+        }
+        self.commit_soon(desk);
+    }
+
+    /// Something was handed to the store: commit at once (strict, and the first reserve of version ids,
+    /// without which nothing can be registered) or together with what follows (lazy).
+    fn commit_soon(&mut self, desk: &mut Desk<'_>) {
+        let host = self.beside_wins();
+        let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
+            return;
+        };
+        let core = wins.core();
+        if core.profile.commit == CommitMode::Strict || core.versions_available() == 0 {
+            self.commit(desk);
+        } else if let Some(part) = &mut self.wins
+            && part.commit_at == SimTime::MAX
+        {
+            part.commit_at = desk.time() + LAZY_COMMIT_INTERVAL;
+        }
+    }
+
+    fn commit(&mut self, desk: &mut Desk<'_>) {
+        let Some(part) = &mut self.wins else { return };
+        if let Err(error) = part.store.commit() {
+            return self.wins_failed(&error.to_string(), desk);
+        }
+        part.written_at = part.submit(desk).unwrap_or(desk.time());
+        self.beside_wins_mut().commit();
+    }
+
+    pub(super) fn wins_deadlines(&mut self, desk: &mut Desk<'_>) {
+        let now = desk.time();
+        let Some(part) = &mut self.wins else { return };
+        if part.written_at <= now {
+            part.written_at = SimTime::MAX;
+            part.store.durable();
+            if let Some(drive) = part.drive(desk) {
+                // What a fault could no longer touch is forgotten.
+                drive.settle(desk.time());
+            }
+            desk.tell_news(WinsNews::Committed);
+            self.act(self.seat(), desk, |host, now, fx| host.made_durable(false, now, fx));
+        }
+        let Some(part) = &mut self.wins else { return };
+        if part.commit_at <= now {
+            part.commit_at = SimTime::MAX;
+            let host = self.beside_wins_mut();
+            host.calm_down();
+            if host.is_dirty() && !host.is_committing() {
+                self.commit(desk);
+            }
+        }
+        let Some(part) = &mut self.wins else { return };
+        if part.start_at <= now {
+            self.start_wins(desk);
+        }
+    }
+
+    /// A database that cannot be written stops the service (Q134958); the host stays up.
+    fn wins_failed(&mut self, why: &str, desk: &mut Desk<'_>) {
+        if let Some(part) = &self.wins {
+            part.log(WinsEvent::DatabaseError, About::SERVER, desk);
+        }
+        self.wins_fell(ServiceStop::Database(why.to_string()), desk);
+    }
+}
+
+/// Life and death.
+impl Names {
+    /// Starts the service: at once, or later as installed.
+    pub(super) fn start_wins_in_time(&mut self, desk: &mut Desk<'_>) {
+        match &mut self.wins {
+            Some(part) if !part.install.starts_after.is_zero() => {
+                part.start_at = desk.time() + part.install.starts_after;
+            }
+            _ => self.start_wins(desk),
+        }
+    }
+
+    /// Starts the service, unless it runs or has no place to run at.
+    pub(super) fn start_wins(&mut self, desk: &mut Desk<'_>) {
+        let (seat, runs) = (self.seat(), self.wins().is_some());
+        let Some(part) = &mut self.wins else { return };
+        part.start_at = SimTime::MAX;
+        if runs || part.install.clustered && part.place.is_none() {
+            return;
+        }
+        let address = match seat {
+            At::Own => desk.adapter().2,
+            At::Further(place) => desk.place_of(self.further[place].interface).2,
+        };
+        part.stopped = None;
+        let Some(file) = part.drive(desk).map(Drive::open) else { return };
+        let loaded = match part.store.open(file) {
+            Ok(loaded) => loaded,
+            Err(error) => {
+                part.stopped = Some(ServiceStop::Database(error.to_string()));
+                return;
+            }
+        };
+        // What opening wrote (a new file, a repair) goes into the disk's queue before everything the service
+        // will write.
+        part.submit(desk);
+        let is_new = loaded.records.is_empty();
+        let config = part.config(address, desk);
+        part.profile = config.profile.clone();
+        let chance = desk.streams().stream(&format!("{}/{}", part.path, desk.boots()));
+        let has_partners = !config.partners.is_empty();
+        let mut wins = WinsServer::new(config, chance);
+        // A record that only one server has is smaller without a pointer to it.
+        if has_partners {
+            wins.share_records(desk.shared::<RecordPool>());
+        }
+        wins.tell_undo();
+        wins.load(loaded);
+        let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
+        self.beside_wins_mut().install(wins);
+        desk.accept_streams(REPLICATION_PORT);
+        ports::listen_for_servers(desk, desk.adapter().1, true);
+        desk.tell_news(WinsNews::Up);
+        self.tell_wins(WinsInput::Start, desk);
+        first.into_iter().for_each(|action| self.tell_wins(WinsInput::Operator(action), desk));
+    }
+
+    /// The service stops in order: what it holds in memory reaches the disk.
+    pub(super) fn stop_wins(&mut self, desk: &mut Desk<'_>) {
+        if self.wins().is_none() {
+            return;
+        }
+        self.tell_wins(WinsInput::Stop, desk);
+        let Some(part) = &mut self.wins else { return };
+        if let Err(error) = part.store.commit() {
+            return self.wins_failed(&error.to_string(), desk);
+        }
+        self.wins_gone(desk);
+        if let Some(part) = &self.wins {
+            part.submit(desk);
+            part.drive(desk).into_iter().for_each(Drive::close);
+        }
+    }
+
+    /// The service has ended by itself; the host stays up.
+    pub(super) fn wins_fell(&mut self, why: ServiceStop, desk: &mut Desk<'_>) {
+        self.wins_gone(desk);
+        let Some(part) = &mut self.wins else { return };
+        part.stopped = Some(why);
+        if part.place.is_some() {
+            desk.notify(HostNotice::Fell(WINS.into()));
+        }
+    }
+
+    /// Forgets everything the service held in memory.
+    pub(super) fn wins_gone(&mut self, desk: &mut Desk<'_>) {
+        let server = self.beside_wins_mut().remove_server();
+        let Some(part) = &mut self.wins else { return };
+        (part.prints, part.touched) = Default::default();
+        part.outgoing.clear();
+        part.asked_beside.clear();
+        (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
+        part.start_at = SimTime::MAX;
+        if let Some(server) = server {
+            part.store.close(server.into_names());
+            desk.end_work();
+            ports::listen_for_servers(desk, desk.adapter().1, false);
+            desk.tell_news(WinsNews::Down);
+        }
+    }
+
+    /// A cluster runs its server here.
+    pub(super) fn run_wins(&mut self, place: ServicePlace, desk: &mut Desk<'_>) {
+        let Some(part) = &mut self.wins else { return };
+        part.place = Some(place);
+        self.start_wins(desk);
+        desk.notify(match self.wins().is_some() {
+            true => HostNotice::Runs(WINS.into()),
+            false => HostNotice::Fell(WINS.into()),
+        });
+    }
+
+    /// A cluster's server stops here: in order, or at once.
+    pub(super) fn halt_wins(&mut self, how: Death, desk: &mut Desk<'_>) {
+        if how == Death::ShutDown {
+            self.stop_wins(desk);
+            desk.notify(HostNotice::Fell(WINS.into()));
+        } else if self.wins().is_some() {
+            // Nothing more reaches its database.
+            if let Some(part) = &self.wins {
+                part.drive(desk).into_iter().for_each(Drive::close);
+            }
+            self.wins_gone(desk);
+        }
+        if let Some(part) = &mut self.wins {
+            part.place = None;
+        }
+    }
+}

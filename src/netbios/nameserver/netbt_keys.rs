@@ -1,0 +1,212 @@
+//! NetBT's configuration in the registry (Q314053, Q120642): read at every boot. Only what was changed since
+//! the host was set up counts: the rest is as installed.
+//!
+//! What the registry says before, from a file of the scenario, is part of what is installed: the scenario's
+//! loader reads it with [`set_netbt`] too, so the limits stand here alone.
+
+use super::NbtInstall;
+use crate::nbt::{NbtConfig, NbtProfile};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::SimDuration;
+use winstorm_registry::services::netbt::{NetBtParameters as Names, NetBtSettings, PARAMETERS};
+use winstorm_registry::{KeyPath, Registry};
+use winstorm_wire::ScopeId;
+use winstorm_wire::name_service::NodeType;
+
+/// Tells of each value of NetBT's parameters which field of a client's profile it sets, and what reads it.
+macro_rules! values {
+    ($( $value:ident $field:ident $read:ident; )*) => {
+        /// Sets what a value of NetBT's parameters means for a client; a node type only needs to be one.
+        ///
+        /// # Errors
+        /// What is allowed, if this is not; the client stays as it is then.
+        pub fn set_netbt(
+            profile: &mut NbtProfile,
+            name: &str,
+            number: u32,
+        ) -> Result<(), &'static str> {
+            match name {
+                $( Names::$value => profile.$field = $read(number)?, )*
+                Names::NODE_TYPE | Names::DHCP_NODE_TYPE if NodeType::from_number(number).is_none() => {
+                    return Err("it is 1 (B), 2 (P), 4 (M) or 8 (H)");
+                }
+                _ => {}
+            }
+            Ok(())
+        }
+
+        /// Leaves what a value of NetBT's parameters set to what counts without it.
+        fn unset_netbt(profile: &mut NbtProfile, name: &str, plain: &NbtProfile) {
+            match name {
+                $( Names::$value => profile.$field = plain.$field, )*
+                _ => {}
+            }
+        }
+
+        /// The key of a scenario that sets the same as a value of NetBT's parameters.
+        pub fn key_of(name: &str) -> Option<&'static str> {
+            match name {
+                $( Names::$value => Some(stringify!($field)), )*
+                Names::NODE_TYPE => Some("node_type"),
+                Names::SCOPE_ID => Some("scope"),
+                _ => None,
+            }
+        }
+    };
+}
+values! {
+    BROADCAST_TRIES broadcast_tries tries;
+    BROADCAST_TIMEOUT broadcast_timeout wait;
+    CACHE_TIMEOUT cache_life time;
+    INITIAL_REFRESH initial_refresh wait;
+    SERVER_TRIES server_tries tries;
+    SERVER_TIMEOUT server_timeout wait;
+    WINS_DOWN wins_down time;
+    REFRESH_OPCODE refresh_opcode_9 is_opcode_9;
+    NO_RELEASE_ON_DEMAND ignores_foreign_demands is_on;
+    ENABLE_LMHOSTS uses_lmhosts is_on;
+    LMHOSTS_TIMEOUT lmhosts_timeout wait;
+    ENABLE_PROXY proxy is_on;
+    PROXY_CHECKS proxy_checks_claims is_on;
+}
+
+fn tries(number: u32) -> Result<u8, &'static str> {
+    u8::try_from(number).ok().filter(|&tries| tries > 0).ok_or("1 to 255 are allowed")
+}
+
+fn time(number: u32) -> Result<SimDuration, &'static str> {
+    Ok(SimDuration::from_millis(number.into()))
+}
+
+fn wait(number: u32) -> Result<SimDuration, &'static str> {
+    if number == 0 { Err("it must be longer than 0") } else { time(number) }
+}
+
+fn is_opcode_9(number: u32) -> Result<bool, &'static str> {
+    if matches!(number, 8 | 9) { Ok(number == 9) } else { Err("it is 8 or 9") }
+}
+
+fn is_on(number: u32) -> Result<bool, &'static str> {
+    Ok(number != 0)
+}
+
+/// What NetBT's keys said when a host was set up.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct NetBtKeys {
+    numbers: Vec<(&'static str, u32)>,
+    servers: Vec<Ipv4Addr>,
+    scope: Option<ScopeId>,
+}
+
+impl NetBtKeys {
+    pub(super) fn read(registry: &Registry) -> NetBtKeys {
+        let key = KeyPath::parse(PARAMETERS).expect("a constant of this program");
+        let number = |name: &&'static str| Some((*name, registry.get(&key, name)?.as_dword()?));
+        let numbers = Names::NAMES.iter().filter_map(number).collect();
+        let NetBtSettings { servers, scope, .. } = NetBtSettings::read(registry).is;
+        NetBtKeys { numbers, servers, scope }
+    }
+
+    /// How a client starts whose keys now say this: as installed, except for what was changed there since,
+    /// and for what was deleted, which is as if it had never been there.
+    pub(super) fn started(
+        &self,
+        now: &NetBtKeys,
+        install: &NbtInstall,
+    ) -> (Arc<NbtConfig>, Arc<[Ipv4Addr]>) {
+        let NbtInstall { config, servers, plain: (plain, plain_servers), .. } = install;
+        if self == now {
+            return (Arc::clone(config), Arc::clone(servers));
+        }
+        let mut new = NbtConfig::clone(config);
+        for &(name, _) in self.numbers.iter().filter(|(name, _)| now.number(name).is_none()) {
+            unset_netbt(&mut new.profile, name, &plain.profile);
+        }
+        for &(name, number) in now.numbers.iter().filter(|value| !self.numbers.contains(value)) {
+            // What the client cannot use changes nothing.
+            let _ = set_netbt(&mut new.profile, name, number);
+        }
+        new.node_type = match now.node_type() {
+            // By its servers, unless a key of the scenario says otherwise.
+            None => plain.node_type,
+            same if same == self.node_type() => config.node_type,
+            Some(number) => NodeType::from_number(number).or(config.node_type),
+        };
+        new.keeps_node_type = plain.keeps_node_type || now.number(Names::NODE_TYPE).is_some();
+        if now.scope != self.scope {
+            new.keeps_scope = plain.keeps_scope || now.scope.is_some();
+            new.scope = now.scope.as_ref().unwrap_or(&plain.scope).clone();
+        }
+        let servers = match &now.servers {
+            same if *same == self.servers => Arc::clone(servers),
+            none if none.is_empty() => Arc::clone(plain_servers),
+            now => now.as_slice().into(),
+        };
+        (Arc::new(new), servers)
+    }
+
+    fn number(&self, name: &str) -> Option<u32> {
+        self.numbers.iter().find(|(known, _)| *known == name).map(|(_, number)| *number)
+    }
+
+    /// What a DHCP server says counts where nobody else says anything.
+    fn node_type(&self) -> Option<u32> {
+        self.number(Names::NODE_TYPE).or_else(|| self.number(Names::DHCP_NODE_TYPE))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nbt::{Identity, Role};
+
+    const SERVERS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2)];
+
+    fn keys(numbers: &[(&'static str, u32)], servers: &[Ipv4Addr]) -> NetBtKeys {
+        NetBtKeys { numbers: numbers.to_vec(), servers: servers.to_vec(), scope: None }
+    }
+
+    /// A client whose registry says 10 s for servers, node type P and the second server, and whose scenario
+    /// says 5 broadcasts and this node type.
+    fn installed(node_type: Option<NodeType>) -> NbtInstall {
+        let plain = NbtProfile { broadcast_tries: 5, ..NbtProfile::nt40(6) };
+        let profile = NbtProfile { server_timeout: SimDuration::from_secs(10), ..plain.clone() };
+        let config = |profile, node_type| Arc::new(NbtConfig::new(profile, node_type));
+        NbtInstall {
+            config: config(profile, node_type.or(Some(NodeType::P))),
+            identity: Identity::new("DESK", "LAB", Role::Workstation).expect("names"),
+            servers: Arc::new([SERVERS[1]]),
+            plain: (config(plain, node_type), Arc::new([])),
+        }
+    }
+
+    #[test]
+    fn what_is_deleted_is_as_if_it_had_never_been_there() {
+        let was =
+            [(Names::SERVER_TIMEOUT, 10_000), (Names::BROADCAST_TRIES, 9), (Names::NODE_TYPE, 2)];
+        let was = keys(&was, &SERVERS[1..]);
+        let install = installed(None);
+        let (config, servers) = was.started(&was, &install);
+        assert!(Arc::ptr_eq(&config, &install.config) && Arc::ptr_eq(&servers, &install.servers));
+        let (config, servers) = was.started(&keys(&[], &[]), &install);
+        assert_eq!((&config, &servers), (&install.plain.0, &install.plain.1));
+        // What is still there counts, and so does what a key of the scenario says.
+        let (config, servers) = was.started(&keys(&was.numbers[..1], &SERVERS), &installed(None));
+        assert_eq!(config.profile, install.config.profile);
+        assert_eq!((config.node_type, &servers[..]), (None, &SERVERS[..]));
+        let (config, _) = was.started(&keys(&[], &[]), &installed(Some(NodeType::M)));
+        assert_eq!((config.node_type, config.profile.broadcast_tries), (Some(NodeType::M), 5));
+    }
+
+    #[test]
+    fn the_node_type_of_a_dhcp_server_counts_where_the_other_is_missing() {
+        let (own, dhcp) = ((Names::NODE_TYPE, 2), (Names::DHCP_NODE_TYPE, 8));
+        let install = installed(None);
+        let kind =
+            |was: &[_], now: &[_]| keys(was, &[]).started(&keys(now, &[]), &install).0.node_type;
+        assert_eq!(kind(&[own], &[own, dhcp]), Some(NodeType::P));
+        assert_eq!(kind(&[own, dhcp], &[dhcp]), Some(NodeType::H));
+        assert_eq!(kind(&[own], &[(Names::NODE_TYPE, 3)]), Some(NodeType::P));
+    }
+}

@@ -1,0 +1,115 @@
+//! Which of the two machines behind one port a request is for: the name server, or the host whose own
+//! names it has.
+//!
+//! Queries are the server's, also those about the host's names, which it has registered like any client: so a
+//! group is answered as a group, and every answer says that a server gave it. A registration or refresh of
+//! such a name by somebody else is refused at once with ACT_ERR, as the host itself would refuse it, with its
+//! own address: the server would ask the holder, and the holder is this host. Releases are refused too,
+//! wherever they come from: the host holds its names for as long as it serves.
+//!
+//! Only the first question is looked at, in its usual place, and nothing is decoded for the thousands of
+//! requests about other names.
+
+use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
+use std::net::Ipv4Addr;
+use winstorm_base::CpuWork;
+use winstorm_wire::name_service::{
+    NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode, TYPE_NBSTAT, compose, peek,
+    peek_is_of_member, peek_name,
+};
+use winstorm_wire::{ScopeId, Suffix};
+
+/// Where the type of a question without scope stands: behind the header and the name with its root label.
+const TYPE_AT: usize = 12 + 34;
+/// Bytes of a claim without scope, as RFC 1002 4.2.2 draws it.
+const CLAIM_LEN: usize = 68;
+
+/// For whom a datagram is.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Addressee {
+    /// The name server.
+    Server(CpuWork),
+    /// The host's own NetBT: node status.
+    Host,
+    /// Whoever has asked.
+    Answer,
+    /// A claim to, or a release of, a name the host holds.
+    Claim(CpuWork, OwnedName),
+}
+
+impl Addressee {
+    /// Whose business a datagram is on a host with this NetBT.
+    pub(super) fn of(bytes: &[u8], host: Option<&NbtClient>) -> Addressee {
+        let Some((_, flags)) = peek(bytes) else { return Addressee::Server(CpuWork::Query) };
+        let work = match flags.opcode() {
+            _ if flags.is_response() => return Addressee::Answer,
+            Opcode::Query if asks_status(bytes) => return Addressee::Host,
+            Opcode::Query | Opcode::Wack | Opcode::Unknown(_) => {
+                return Addressee::Server(CpuWork::Query);
+            }
+            Opcode::Release => CpuWork::Release,
+            Opcode::Registration
+            | Opcode::MultihomedRegistration
+            | Opcode::Refresh
+            | Opcode::RefreshAlternate => CpuWork::Registration,
+        };
+        let name = peek_name(bytes);
+        let held = host.and_then(|host| host.owned_names().find(|own| Some(own.name) == name));
+        let held = held.filter(|own| matches!(own.state, NameState::Registered { .. }));
+        let held = held.filter(|_| host.is_some_and(|host| is_in(&host.config().scope, bytes)));
+        held.map_or(Addressee::Server(work), |held| Addressee::Claim(work, held))
+    }
+}
+
+/// Whether the name of the question ends without a scope, as nearly all do.
+fn lacks_scope(bytes: &[u8]) -> bool {
+    bytes.get(TYPE_AT - 1) == Some(&0)
+}
+
+fn question(bytes: &[u8]) -> Option<Question> {
+    NamePacket::decode(bytes).ok()?.question
+}
+
+fn asks_status(bytes: &[u8]) -> bool {
+    match lacks_scope(bytes) {
+        true => bytes.get(TYPE_AT..TYPE_AT + 2) == Some(&TYPE_NBSTAT.to_be_bytes()),
+        false => question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT),
+    }
+}
+
+fn is_in(scope: &ScopeId, bytes: &[u8]) -> bool {
+    match scope.is_none() {
+        true => lacks_scope(bytes),
+        false => question(bytes).is_some_and(|question| question.scope == *scope),
+    }
+}
+
+/// The refusal of a claim to a name the host holds; `None` when it may go to the server: another member of a
+/// group, or the host's own address.
+pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Vec<u8>> {
+    // Every subnet has a master browser of its own.
+    if held.name.suffix() == Suffix::LOCAL_MASTER {
+        return None;
+    }
+    let is_group = held.kind == NameUse::Group;
+    // Every host of the domain sends these: only the server decodes them.
+    if is_group && bytes.len() == CLAIM_LEN && peek_is_of_member(bytes) {
+        return None;
+    }
+    let packet = NamePacket::decode(bytes).ok()?;
+    let (name, scope) = packet.name()?;
+    let claim = packet.additional.as_ref()?.entries().next()?;
+    // The host never speaks to its own server through the port, so that a release from its address comes from
+    // some program beside it: clients would no longer find a server that is still there.
+    let is_release = packet.flags.opcode() == Opcode::Release;
+    if (claim.address == own && !is_release) || (is_group && claim.flags.is_group()) {
+        return None;
+    }
+    let holder = NbEntry { flags: NbFlags::new(is_group, NodeType::P), address: own };
+    let (id, code, mut answer) = (packet.id, Rcode::Active, Vec::new());
+    match is_release {
+        true => compose::release_response(id, code, name, scope, claim, &mut answer),
+        false => compose::registration_response(id, code, name, scope, 0, holder, &mut answer),
+    }
+    Some(answer)
+}

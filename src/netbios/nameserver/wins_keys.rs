@@ -1,0 +1,362 @@
+//! The WINS service's configuration in the registry (Q135922): completed when a host is set up, read at every
+//! start of the service. Only what was changed there since counts: the rest is as installed.
+//!
+//! What the registry says before, from a file of the scenario, is part of what is installed: the scenario's
+//! loader reads it with [`take_over`] too.
+
+use crate::wins::{
+    BackupSettings, MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push,
+    ReplicationScope, WinsConfig,
+};
+use std::net::Ipv4Addr;
+use winstorm_base::SimDuration;
+use winstorm_registry::services::wins::{
+    ConsistencyCheck, PartnerRules, PullPartner, PullRules, PushPartner, WinsParameters,
+    WinsSettings,
+};
+use winstorm_registry::services::{ParameterMistake, TimeOfDay};
+use winstorm_registry::{Registry, RegistryError};
+
+/// A consistency check whose key has no interval (Q154410).
+const CHECK_INTERVAL: u32 = 86_400;
+
+fn seconds(time: SimDuration) -> Option<u32> {
+    u32::try_from(time.secs()).ok()
+}
+
+fn time(seconds: u32) -> SimDuration {
+    SimDuration::from_secs(seconds.into())
+}
+
+/// What setup writes into the registry of a host with this configuration.
+pub(super) fn settings_of(config: &WinsConfig) -> WinsSettings {
+    let profile = &config.profile;
+    let mut settings = WinsSettings::default();
+    let parameters = &mut settings.parameters;
+    parameters.refresh_interval = seconds(profile.renewal_interval);
+    parameters.tombstone_interval = seconds(profile.extinction_interval);
+    parameters.tombstone_timeout = seconds(profile.extinction_timeout);
+    parameters.verify_interval = seconds(profile.verification_interval);
+    parameters.migrate_on = Some(profile.migrate_on);
+    parameters.log_detailed_events = Some(profile.detailed_events);
+    parameters.only_configured_partners = Some(profile.only_configured_partners);
+    for partner in &config.partners {
+        if let Some(pull) = &partner.pull {
+            let values = PullPartner {
+                time_interval: pull.interval.and_then(seconds),
+                start_time: pull.first_at.and_then(seconds).and_then(TimeOfDay::from_seconds),
+                init_time_replication: Some(pull.at_start),
+                member_precedence: Some(u32::from(pull.members_first)),
+                ..PullPartner::default()
+            };
+            settings.pull_from.insert(partner.address, values);
+        }
+        if let Some(push) = &partner.push {
+            let values = PushPartner {
+                update_count: push.update_count,
+                init_time_replication: Some(push.at_start),
+                only_dynamic_records: Some(push.only_dynamic),
+                ..PushPartner::default()
+            };
+            settings.push_to.insert(partner.address, values);
+        }
+    }
+    settings
+}
+
+/// The same with every value that has a meaning for the server, whether setup writes it or not.
+fn all_settings_of(config: &WinsConfig) -> WinsSettings {
+    let (profile, written) = (&config.profile, settings_of(config));
+    let addresses = |list: &[Ipv4Addr]| list.iter().map(ToString::to_string).collect();
+    let parameters = WinsParameters {
+        backup_on_termination: Some(profile.backup.is_some_and(|backup| backup.at_stop)),
+        logging_on: Some(profile.logging),
+        init_time_pause: Some(profile.pause_until_replicated),
+        multicast_interval: profile.multicast.and_then(|multicast| seconds(multicast.interval)),
+        multicast_ttl: profile.multicast.map(|multicast| multicast.ttl.into()),
+        use_self_found_partners: Some(profile.use_found_partners),
+        burst_handling: Some(profile.burst_handling),
+        burst_queue_size: Some(profile.burst_queue_size),
+        prepend_1b_to_1c: Some(profile.prepend_1b),
+        randomize_1c_list: Some(profile.randomize_1c),
+        challenge_tries: Some(profile.challenge_tries.into()),
+        challenge_interval: u32::try_from(profile.challenge_interval.nanos() / 1_000_000).ok(),
+        version_start: u32::try_from(profile.version_start).ok(),
+        ..written.parameters
+    };
+    WinsSettings {
+        parameters,
+        consistency_check: profile.consistency_check.map(|every| ConsistencyCheck {
+            time_interval: seconds(every),
+            start_time: seconds(profile.consistency_check_at).and_then(TimeOfDay::from_seconds),
+            records_max: Some(profile.verify_records_max),
+            use_partners: Some(profile.verify_with_partners),
+        }),
+        partners: PartnerRules {
+            persona_non_grata: Some(addresses(&profile.persona_non_grata)),
+            persona_grata: profile.persona_grata.as_deref().map(addresses),
+            persona_mode: Some(u32::from(profile.persona_grata.is_some())),
+            replication_type: Some(u32::from(profile.only_domain_names)),
+        },
+        pull: PullRules { retries: Some(profile.pull_retries), ..PullRules::default() },
+        ..written
+    }
+}
+
+/// Setup writes its values into a registry. What stands there already stays, except where the configuration
+/// says otherwise: that is newer.
+///
+/// # Errors
+/// The registry has no room for it.
+pub(super) fn complete(registry: &mut Registry, config: &WinsConfig) -> Result<(), RegistryError> {
+    let (written, all) = (settings_of(config), all_settings_of(config));
+    let there = WinsSettings::read(registry);
+    // What no service can use stays as it is: it does no harm, and it is what the file says.
+    let value_of = |mistake: ParameterMistake| {
+        let value = registry.get(&mistake.path, &mistake.name)?.clone();
+        Some((mistake.path, mistake.name, value))
+    };
+    let unusable: Vec<_> = there.mistakes.into_iter().filter_map(value_of).collect();
+    let there = there.is;
+    let check = there.consistency_check.map(|there| match all.consistency_check {
+        Some(ours) => ours.only(&there).or(there),
+        None => there,
+    });
+    let mut settings = WinsSettings {
+        parameters: (written.parameters)
+            .or(all.parameters.only(&there.parameters))
+            .or(there.parameters),
+        consistency_check: check,
+        partners: all.partners.only(&there.partners).or(there.partners),
+        pull: all.pull.only(&there.pull).or(there.pull),
+        ..there
+    };
+    for (address, ours) in written.pull_from {
+        let there = settings.pull_from.remove(&address).unwrap_or_default();
+        settings.pull_from.insert(address, ours.or(there));
+    }
+    for (address, ours) in written.push_to {
+        let there = settings.push_to.remove(&address).unwrap_or_default();
+        settings.push_to.insert(address, ours.or(there));
+    }
+    settings.write(registry)?;
+    unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
+}
+
+/// Takes over what the registry says now, where that is not what was installed.
+pub fn take_over(config: &mut WinsConfig, now: &WinsSettings) {
+    let installed = all_settings_of(config);
+    parameters(config, &installed.parameters, &now.parameters);
+    rules(config, &installed, now);
+    if installed.pull_from != now.pull_from || installed.push_to != now.push_to {
+        config.partners = partners(now, &config.partners);
+    }
+}
+
+/// What the registry says, if that is something else than was installed.
+fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
+    is.clone().filter(|_| is != was)
+}
+
+fn parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
+    let profile = &mut config.profile;
+    for (was, is, into) in [
+        (was.refresh_interval, is.refresh_interval, &mut profile.renewal_interval),
+        (was.tombstone_interval, is.tombstone_interval, &mut profile.extinction_interval),
+        (was.tombstone_timeout, is.tombstone_timeout, &mut profile.extinction_timeout),
+        (was.verify_interval, is.verify_interval, &mut profile.verification_interval),
+    ] {
+        if let Some(seconds) = changed(&was, &is) {
+            *into = time(seconds);
+        }
+    }
+    let only_configured = &mut profile.only_configured_partners;
+    for (was, is, into) in [
+        (was.migrate_on, is.migrate_on, &mut profile.migrate_on),
+        (was.log_detailed_events, is.log_detailed_events, &mut profile.detailed_events),
+        (was.only_configured_partners, is.only_configured_partners, only_configured),
+        (was.logging_on, is.logging_on, &mut profile.logging),
+        (was.init_time_pause, is.init_time_pause, &mut profile.pause_until_replicated),
+        (was.use_self_found_partners, is.use_self_found_partners, &mut profile.use_found_partners),
+        (was.burst_handling, is.burst_handling, &mut profile.burst_handling),
+        (was.prepend_1b_to_1c, is.prepend_1b_to_1c, &mut profile.prepend_1b),
+        (was.randomize_1c_list, is.randomize_1c_list, &mut profile.randomize_1c),
+    ] {
+        if let Some(yes) = changed(&was, &is) {
+            *into = yes;
+        }
+    }
+    if let Some(size) = changed(&was.burst_queue_size, &is.burst_queue_size) {
+        profile.burst_queue_size = size;
+    }
+    if let Some(tries) = changed(&was.challenge_tries, &is.challenge_tries) {
+        profile.challenge_tries = u8::try_from(tries).unwrap_or(u8::MAX);
+    }
+    if let Some(wait) = changed(&was.challenge_interval, &is.challenge_interval) {
+        profile.challenge_interval = SimDuration::from_millis(wait.into());
+    }
+    if let Some(start) = changed(&was.version_start, &is.version_start) {
+        profile.version_start = start.into();
+    }
+    // A path is all that backups need, and nothing goes on without one (Q167806).
+    match (&is.backup_path, profile.backup) {
+        (Some(path), None) if !path.is_empty() => profile.backup = Some(BackupSettings::default()),
+        _ => {}
+    }
+    if let (Some(at_stop), Some(backup)) =
+        (changed(&was.backup_on_termination, &is.backup_on_termination), &mut profile.backup)
+    {
+        backup.at_stop = at_stop;
+    }
+    if is.multicast_interval.is_some() || is.multicast_ttl.is_some() {
+        let usual = profile.multicast.unwrap_or(MulticastSettings::USUAL);
+        profile.multicast = Some(MulticastSettings {
+            interval: is.multicast_interval.map_or(usual.interval, time),
+            ttl: is.multicast_ttl.map_or(usual.ttl, |ttl| u8::try_from(ttl).unwrap_or(u8::MAX)),
+        });
+    }
+}
+
+fn rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
+    let profile = &mut config.profile;
+    let addresses = |list: &Vec<String>| -> Vec<Ipv4Addr> {
+        list.iter().filter_map(|text| text.trim().parse().ok()).collect()
+    };
+    let (old, new) = (&was.partners, &is.partners);
+    if let Some(list) = changed(&old.persona_non_grata, &new.persona_non_grata) {
+        profile.persona_non_grata = addresses(&list);
+    }
+    if let Some(mode) = new.persona_mode {
+        let list = new.persona_grata.as_ref().map(addresses);
+        profile.persona_grata = (mode == 1).then(|| list.unwrap_or_default());
+    }
+    if let Some(kind) = changed(&old.replication_type, &new.replication_type) {
+        profile.only_domain_names = kind == 1;
+    }
+    if let Some(retries) = changed(&was.pull.retries, &is.pull.retries) {
+        profile.pull_retries = retries;
+    }
+    if let Some(check) = &is.consistency_check {
+        if was.consistency_check.as_ref() != Some(check) {
+            profile.consistency_check = Some(time(check.time_interval.unwrap_or(CHECK_INTERVAL)));
+        }
+        if let Some(at) = check.start_time {
+            profile.consistency_check_at = time(at.seconds());
+        }
+        profile.verify_records_max = check.records_max.unwrap_or(profile.verify_records_max);
+        profile.verify_with_partners = check.use_partners.unwrap_or(profile.verify_with_partners);
+    }
+}
+
+/// The partners that the registry names. What it has no value for is as installed, or else as usual.
+fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
+    let mut all: Vec<Ipv4Addr> =
+        settings.pull_from.keys().chain(settings.push_to.keys()).copied().collect();
+    all.sort_unstable();
+    all.dedup();
+    let kind = |own: Option<u32>, all: Option<u32>| own.or(all).unwrap_or(0);
+    let partner = |address: Ipv4Addr| {
+        let old = installed.iter().find(|partner| partner.address == address);
+        let (pull, push) = (settings.pull_from.get(&address), settings.push_to.get(&address));
+        let pulled = pull.map_or(0, |p| kind(p.replication_type, settings.pull.replication_type));
+        let pushed = push.map_or(0, |p| kind(p.replication_type, settings.push.replication_type));
+        let starts = settings.pull.init_time_replication.unwrap_or(true);
+        let tells = settings.push.init_time_replication.unwrap_or(false);
+        let on_change = old.and_then(|old| old.push.as_ref()).is_some_and(|p| p.on_address_change);
+        Partner {
+            address,
+            pull: pull.map(|pull| Pull {
+                interval: pull.time_interval.filter(|&seconds| seconds > 0).map(time),
+                first_at: pull.start_time.map(|at| time(at.seconds())),
+                at_start: pull.init_time_replication.unwrap_or(starts),
+                members_first: pull.member_precedence == Some(1),
+            }),
+            push: push.map(|push| Push {
+                update_count: push.update_count,
+                at_start: push.init_time_replication.unwrap_or(tells),
+                on_address_change: settings.push.on_address_change.unwrap_or(on_change),
+                only_dynamic: push.only_dynamic_records.unwrap_or(false),
+            }),
+            persistent: old.is_none_or(|old| old.persistent),
+            replicates: match pulled.max(pushed) {
+                1 => ReplicationScope::DomainNames,
+                _ => old.map_or(ReplicationScope::All, |old| old.replicates),
+            },
+        }
+    };
+    all.into_iter().map(partner).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wins::{WinsProfile, WinsVersion};
+    use winstorm_registry::Registry;
+
+    fn config() -> WinsConfig {
+        let mut both = Partner::both_ways(Ipv4Addr::new(10, 0, 0, 9), SimDuration::from_mins(30));
+        both.replicates = ReplicationScope::DomainNames;
+        WinsConfig {
+            address: Ipv4Addr::new(10, 0, 0, 1),
+            profile: WinsProfile::new(WinsVersion::W2k, 4),
+            partners: vec![both],
+        }
+    }
+
+    #[test]
+    fn what_nobody_changed_is_as_installed_and_what_was_changed_counts() {
+        let (mut registry, installed) = (Registry::with_hives(), config());
+        let mut settings = settings_of(&installed);
+        settings.write(&mut registry).expect("room for it");
+        let mut read = config();
+        take_over(&mut read, &WinsSettings::read(&registry).is);
+        assert_eq!(read, installed);
+        settings.parameters.refresh_interval = Some(3600);
+        settings.pull_from.clear();
+        settings.write(&mut registry).expect("room for it");
+        take_over(&mut read, &WinsSettings::read(&registry).is);
+        assert_eq!(read.profile.renewal_interval, SimDuration::from_hours(1));
+        assert_eq!(read.profile.extinction_interval, installed.profile.extinction_interval);
+        assert!(read.partners[0].pull.is_none() && read.partners[0].push.is_some());
+    }
+
+    #[test]
+    fn setup_leaves_what_a_registry_says_already() {
+        let text = "REGEDIT4\n[HKLM\\System\\CurrentControlSet\\Services\\Wins\\Parameters]\n\
+            \"RefreshInterval\"=\"2400\"\n\"BackupDirPath\"=\"D:\\\\b\"\n\"BurstQueSize\"=dword:64\n\
+            \"McastTtl\"=dword:2\n\"Own\"=dword:1\n\
+            [HKLM\\System\\CurrentControlSet\\Services\\Wins\\Partners]\n\
+            \"PersonaNonGrata\"=hex(7):31,30,2e,30,2e,30,2e,37,00,00\n\
+            [HKLM\\System\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.8]\n\
+            \"TimeInterval\"=dword:e10\n";
+        let mut registry = Registry::with_hives();
+        registry.import(text).expect("a text");
+        let before = registry.clone();
+        let mut read = config();
+        take_over(&mut read, &WinsSettings::read(&registry).is);
+        let profile = &read.profile;
+        assert_eq!(profile.renewal_interval, config().profile.renewal_interval);
+        assert_eq!((profile.burst_queue_size, profile.backup.is_some()), (0x64, true));
+        assert_eq!(profile.persona_non_grata, [Ipv4Addr::new(10, 0, 0, 7)]);
+        assert_eq!(profile.multicast.map(|m| m.ttl), Some(2));
+        assert_eq!(read.partners.len(), 1);
+        complete(&mut registry, &read).expect("room for it");
+        let key = "System\\CurrentControlSet\\Services\\Wins\\Parameters".parse().expect("a key");
+        for (name, value) in before.key(&key).expect("it is there").values() {
+            assert_eq!(registry.get(&key, name), Some(value), "{name}");
+        }
+        assert!(registry.get(&key, "VerifyInterval").is_some());
+        // Nothing has changed since.
+        let mut again = read.clone();
+        take_over(&mut again, &WinsSettings::read(&registry).is);
+        assert_eq!(again, read);
+        // The registry alone makes the same of a new service, and what is deleted there is as usual again.
+        let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
+        take_over(&mut anew, &WinsSettings::read(&registry).is);
+        assert_eq!(anew, read);
+        registry.delete_tree(&key).expect("it is there");
+        let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
+        take_over(&mut anew, &WinsSettings::read(&registry).is);
+        assert_eq!((anew.profile.burst_queue_size, anew.profile.backup), (500, None));
+    }
+}

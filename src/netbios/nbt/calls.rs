@@ -1,0 +1,134 @@
+//! Calls of another service of the host ([`NameCall`]): its claims, and what it is told of them.
+
+use super::client::NbtClient;
+use super::errands::{CallerClaim, StatusPurpose};
+use super::identity::StartupName;
+use super::name_table::ALL_ADAPTERS;
+use super::query::{Query, QueryOwner};
+use super::types::{NameState, NameUse, NbtOutput};
+use std::net::Ipv4Addr;
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::name_calls::{NameCall, NameReply};
+use winstorm_wire::{NetbiosName, Suffix};
+
+impl NbtClient {
+    /// Takes a call.
+    pub(super) fn call(&mut self, call: NameCall, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        match call {
+            NameCall::Claim { name, group, adapter } => {
+                let kind = if group { NameUse::Group } else { NameUse::Unique };
+                self.claim_for_caller(StartupName::later(name, kind), adapter, now, out);
+            }
+            NameCall::Release { name, adapter } => {
+                if self.forget_claim(name, adapter) {
+                    self.remove_name(&name, adapter, now, out);
+                }
+            }
+            NameCall::Holds { name, adapter } => {
+                out.push(
+                    NameReply::Holds { name, held: self.holds_on(&name, Some(adapter)) }.into(),
+                );
+            }
+            NameCall::Resolve { request, name, adapter } => {
+                let query = Query::new(QueryOwner::Service(request), name, now);
+                self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);
+            }
+            NameCall::LookUp { request, name, part } => {
+                self.resolve(Query::new(QueryOwner::Resolver(request, part), name, now), now, out);
+            }
+            NameCall::NodeStatus { request, name, address } => {
+                if !self.ask_status(StatusPurpose::Call(request), name, address, now) {
+                    out.push(NameReply::NodeStatus { request, address, names: Vec::new() }.into());
+                }
+            }
+            NameCall::DomainMasters { request } if self.will_ask() => {
+                let name = NetbiosName::ALL_DOMAIN_MASTERS;
+                self.resolve(Query::new(QueryOwner::DomainList(request), name, now), now, out);
+            }
+            NameCall::DomainMasters { request } => self.ask_domain_masters(request, &[], now, out),
+            NameCall::Settings => {
+                self.errands.get_or_insert_default().wants_settings = true;
+                self.tell_settings(out);
+            }
+        }
+    }
+
+    fn claim_for_caller(
+        &mut self,
+        wanted: StartupName,
+        adapter: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let name = wanted.name;
+        if let Some(index) = self.find_on(&name, adapter)
+            && self.names[index].state == NameState::Conflict
+        {
+            // Whoever had it may have gone since.
+            self.set_state(index, NameState::Registering, out);
+            self.plan_claim(index, now);
+        }
+        if !self.forget_claim(name, adapter) {
+            self.add_name(wanted, reach(&name, adapter), now, out);
+        }
+        let Some(index) = self.find_on(&name, adapter) else {
+            return out.push(NameReply::Refused { name, adapter, by: self.address }.into());
+        };
+        self.errands.get_or_insert_default().claims.push(CallerClaim {
+            name,
+            adapter,
+            told: false,
+        });
+        self.tell_if_held(index, out);
+    }
+
+    /// Whether there was such a claim.
+    fn forget_claim(&mut self, name: NetbiosName, adapter: u8) -> bool {
+        let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
+        self.errands
+            .as_mut()
+            .is_some_and(|errands| errands.claims.extract_if(.., is_it).count() > 0)
+    }
+
+    /// Answers the claims that wait for this name, if it is held.
+    pub(super) fn tell_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
+        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
+        for claim in &mut errands.claims {
+            if !claim.told && claim.name == held.name && held.is_on(claim.adapter) && held.is_held()
+            {
+                claim.told = true;
+                out.push(NameReply::Held { name: claim.name, adapter: claim.adapter }.into());
+            }
+        }
+    }
+
+    /// Ends the claims to a name that is in conflict. If nobody else uses it, it leaves the table.
+    pub(super) fn tell_refused(&mut self, index: usize, by: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
+        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
+        let is_lost =
+            |claim: &mut CallerClaim| claim.name == held.name && held.is_on(claim.adapter);
+        let mut users = held.users;
+        for CallerClaim { name, adapter, .. } in errands.claims.extract_if(.., is_lost) {
+            users = users.saturating_sub(1);
+            out.push(NameReply::Refused { name, adapter, by }.into());
+        }
+        self.names[index].users = users;
+        if users == 0 {
+            self.set_state(index, NameState::Released, out);
+            self.names.remove(index);
+        }
+    }
+
+    /// Tells how the client is set up, if somebody wants to know.
+    pub(super) fn tell_settings(&self, out: &mut Outbox<NbtOutput>) {
+        if self.errands.as_ref().is_some_and(|errands| errands.wants_settings) {
+            let (scope, node_type) = (self.config.scope.clone(), self.node_type());
+            out.push(NameReply::Settings { scope, node_type, has_server: self.will_ask() }.into());
+        }
+    }
+}
+
+/// On which adapters a name counts that is wanted for one: each subnet has a 1D name of its own.
+fn reach(name: &NetbiosName, adapter: u8) -> u8 {
+    if name.suffix() == Suffix::LOCAL_MASTER { adapter } else { ALL_ADAPTERS }
+}

@@ -1,0 +1,681 @@
+//! The client itself: its parts, its inputs, its deadlines.
+
+use super::cache::Cache;
+use super::errands::Errands;
+use super::identity::{Identity, StartupName};
+use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
+use super::query::{Query, QueryOwner};
+use super::servers::{ServerChoice, at_least};
+use super::types::{
+    Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
+};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Arc;
+use winstorm_base::{Machine, Now, Outbox, SimTime};
+use winstorm_wire::name_service::{NamePacket, NodeType, PORT};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Names a host holds at most (NetBIOS numbers them in one byte, 0 and 255 excepted).
+pub const NAMES_MAX: usize = 254;
+
+/// A NetBT client. Power loss is dropping it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NbtClient {
+    pub(super) config: Arc<NbtConfig>,
+    pub(super) servers: Arc<[Ipv4Addr]>,
+    pub(super) names: Vec<LocalName>,
+    pub(super) queries: Vec<Query>,
+    pub(super) cache: Cache,
+    /// Most hosts have none.
+    pub(super) errands: Option<Box<Errands>>,
+    /// Addresses behind the first, on a multihomed host.
+    pub(super) more_addresses: Box<[Ipv4Addr]>,
+    pub(super) choice: ServerChoice,
+    /// Answers that belonged to no outstanding request.
+    pub(super) stray: u32,
+    /// `nbtstat -RR` is refused before this time.
+    release_refresh_at: SimTime,
+    /// The earliest timer, as [`NbtClient::act`] found it last.
+    next_due: SimTime,
+    pub(super) address: Ipv4Addr,
+    next_id: u16,
+    life: NbtLife,
+    /// Some server has granted a time to live since the start.
+    pub(super) granted: bool,
+    /// The Server service has stopped once, and its name is not registered again (Q139932).
+    server_name_lost: bool,
+    /// Servers are told of the first address only, since an `nbtstat -RR` (Q304559).
+    pub(super) adapters_forgotten: bool,
+    /// The address of the adapter is not known here.
+    pub(super) adapter_unknown: bool,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum NbtLife {
+    Off,
+    Running,
+    Stopping,
+    Stopped,
+}
+
+/// What is due next.
+enum NbtDue {
+    Name(usize),
+    Query(usize),
+    Status(usize),
+    Probe,
+}
+
+impl NbtClient {
+    /// A client that has not started. `addresses` are the host's, the first one in use for everything a
+    /// host with one adapter does; `servers` the configured name servers in order; `first_id` the first
+    /// transaction id, which any two hosts should have different.
+    pub fn new(
+        config: Arc<NbtConfig>,
+        identity: &Identity,
+        addresses: &[Ipv4Addr],
+        servers: Arc<[Ipv4Addr]>,
+        first_id: u16,
+    ) -> NbtClient {
+        let startup = identity.startup_names();
+        let mut names = Vec::with_capacity(startup.len().min(NAMES_MAX));
+        names.extend(startup.into_iter().take(NAMES_MAX).map(LocalName::new));
+        NbtClient { names, ..NbtClient::without_names(config, addresses, servers, first_id) }
+    }
+
+    /// The client of a further address of a host, such as one that moves with a cluster's group: it claims
+    /// no names at its start. It is set up as the host's own is now.
+    pub fn for_address(&self, address: Ipv4Addr, first_id: u16) -> NbtClient {
+        let (config, servers) = (Arc::clone(&self.config), Arc::clone(&self.servers));
+        NbtClient::without_names(config, &[address], servers, first_id)
+    }
+
+    fn without_names(
+        config: Arc<NbtConfig>,
+        addresses: &[Ipv4Addr],
+        servers: Arc<[Ipv4Addr]>,
+        first_id: u16,
+    ) -> NbtClient {
+        let (&address, more) = addresses.split_first().unwrap_or((&Ipv4Addr::UNSPECIFIED, &[]));
+        NbtClient {
+            config,
+            servers,
+            names: Vec::new(),
+            queries: Vec::new(),
+            cache: Cache::default(),
+            errands: None,
+            more_addresses: more.into(),
+            choice: ServerChoice::new(),
+            stray: 0,
+            release_refresh_at: SimTime::ZERO,
+            next_due: SimTime::MAX,
+            address,
+            next_id: first_id,
+            life: NbtLife::Off,
+            granted: false,
+            server_name_lost: false,
+            adapters_forgotten: false,
+            adapter_unknown: false,
+        }
+    }
+
+    /// A client on a real machine: its node status shows no adapter address, as Samba's does not.
+    pub fn with_unknown_adapter(self) -> NbtClient {
+        NbtClient { adapter_unknown: true, ..self }
+    }
+
+    /// The local names with their states.
+    pub fn owned_names(&self) -> impl Iterator<Item = OwnedName> + '_ {
+        self.names.iter().map(|held| OwnedName {
+            name: held.name,
+            kind: held.kind,
+            state: held.state,
+        })
+    }
+
+    /// Whether it holds a name on this adapter, or else on any.
+    pub fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
+        let adapter = adapter.unwrap_or(ALL_ADAPTERS);
+        self.names.iter().any(|held| held.name == *name && held.is_on(adapter) && held.is_held())
+    }
+
+    /// Whether a broadcast about `name` can mean anything to this client. For all others it is exact:
+    /// handling the broadcast would leave the client as it was and put nothing out.
+    pub fn wants_broadcast_for(&self, name: &NetbiosName) -> bool {
+        self.is_up() && self.node_type() != NodeType::P && self.find(name).is_some()
+    }
+
+    /// The server in use, if any is configured.
+    pub fn current_server(&self) -> Option<Ipv4Addr> {
+        self.server_list().get(usize::from(self.choice.current)).copied()
+    }
+
+    /// The address in use.
+    pub fn address(&self) -> Ipv4Addr {
+        self.address
+    }
+
+    /// What is set up.
+    pub fn config(&self) -> &Arc<NbtConfig> {
+        &self.config
+    }
+
+    /// The node type in force: as configured, or else H with at least one server and B without
+    /// (MS-NBTE 3.1.3).
+    pub fn node_type(&self) -> NodeType {
+        let default = if self.servers.is_empty() { NodeType::B } else { NodeType::H };
+        self.config.node_type.unwrap_or(default)
+    }
+
+    /// The remote names in its cache, expired ones included: each with its first address and its end.
+    pub fn cached(&self) -> impl ExactSizeIterator<Item = (NetbiosName, Ipv4Addr, SimTime)> + '_ {
+        self.cache.entries().iter().map(|entry| (entry.name, entry.first, entry.expires))
+    }
+
+    /// Memory in bytes, heap included, what it shares with other hosts excluded.
+    pub fn memory_bytes(&self) -> usize {
+        size_of::<NbtClient>()
+            + self.names.capacity() * size_of::<LocalName>()
+            + self.queries.capacity() * size_of::<Query>()
+            + size_of_val(&*self.more_addresses)
+            + self.cache.heap_bytes()
+            + self.errands.as_ref().map_or(0, |errands| errands.memory_bytes())
+    }
+
+    pub(super) fn is_up(&self) -> bool {
+        matches!(self.life, NbtLife::Running | NbtLife::Stopping)
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.life == NbtLife::Running
+    }
+
+    /// The servers the version uses at all.
+    pub fn server_list(&self) -> &[Ipv4Addr] {
+        &self.servers[..self.server_count().into()]
+    }
+
+    pub(super) fn server_count(&self) -> u8 {
+        self.servers.len().min(self.config.profile.servers_max.into()) as u8
+    }
+
+    /// Whether the node asks servers at all, and may do so now.
+    pub(super) fn can_ask(&self, now: SimTime) -> bool {
+        self.will_ask() && (self.config.profile.daemon.is_some() || !self.choice.pauses(now))
+    }
+
+    /// Whether the node will ask servers, now or later.
+    pub(super) fn will_ask(&self) -> bool {
+        self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
+    }
+
+    pub(super) fn find(&self, name: &NetbiosName) -> Option<usize> {
+        self.names.iter().position(|held| held.name == *name)
+    }
+
+    /// The name as one adapter has it.
+    pub(super) fn find_on(&self, name: &NetbiosName, adapter: u8) -> Option<usize> {
+        self.names.iter().position(|held| held.name == *name && held.is_on(adapter))
+    }
+
+    /// The adapter on the subnet of a neighbour: no other address of the host begins with as many of its
+    /// bits.
+    pub(super) fn adapter_near(&self, neighbour: Ipv4Addr) -> u8 {
+        let apart = |&position: &usize| self.address_at(position).to_bits() ^ neighbour.to_bits();
+        (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
+    }
+
+    /// How many bits of an address are left behind those that it shares with the nearest adapter.
+    pub(super) fn bits_apart(&self, address: Ipv4Addr) -> u32 {
+        let own = self.address_at(self.adapter_near(address).into());
+        Ipv4Addr::BITS - (own.to_bits() ^ address.to_bits()).leading_zeros()
+    }
+
+    /// By which procedure a name is looked up.
+    pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
+        let stays_local = self.config.profile.master_names_by_broadcast
+            && (name.suffix() == Suffix::LOCAL_MASTER || *name == NetbiosName::MSBROWSE);
+        match self.node_type() {
+            NodeType::M | NodeType::H if stays_local => NodeType::B,
+            usual => usual,
+        }
+    }
+
+    /// By which procedure a name is claimed and released. WINS says yes to every 1D name (Q140064), so only
+    /// the subnet can refuse one.
+    pub(super) fn claims_as(&self, index: usize) -> NodeType {
+        let name = &self.names[index].name;
+        let asks_subnet = match name.suffix() {
+            Suffix::LOCAL_MASTER => true,
+            // Only the server knows whether a domain has a master.
+            Suffix::DOMAIN_MASTER => false,
+            _ => self.config.profile.claims_on_subnet_too,
+        };
+        match self.resolves_as(name) {
+            NodeType::H if asks_subnet => NodeType::M,
+            usual => usual,
+        }
+    }
+
+    /// The first address of a local name, and those behind it.
+    pub(super) fn addresses_of(&self, index: usize) -> (Ipv4Addr, &[Ipv4Addr]) {
+        match self.names[index].only_adapter() {
+            Some(adapter) => (self.address_at(adapter.into()), &[]),
+            None if self.names[index].is_group() => (self.address, &[]),
+            None => (self.address, &self.more_addresses),
+        }
+    }
+
+    pub(super) fn has_address(&self, address: Ipv4Addr) -> bool {
+        self.address == address || self.more_addresses.contains(&address)
+    }
+
+    pub(super) fn new_id(&mut self) -> u16 {
+        let id = self.next_id;
+        self.next_id = id.wrapping_add(1);
+        id
+    }
+
+    pub(super) fn send(
+        &self,
+        to: Ipv4Addr,
+        out: &mut Outbox<NbtOutput>,
+        write: impl FnOnce(&mut Vec<u8>),
+    ) {
+        self.reply(SocketAddrV4::new(to, PORT), out, write);
+    }
+
+    /// Whoever asks is answered where it asked from: programs beside NetBT use ports of their own.
+    pub(super) fn reply(
+        &self,
+        to: SocketAddrV4,
+        out: &mut Outbox<NbtOutput>,
+        write: impl FnOnce(&mut Vec<u8>),
+    ) {
+        let bytes = out.write(write);
+        out.push(NbtOutput::Send { to, bytes });
+    }
+
+    pub(super) fn broadcast(
+        &self,
+        adapter: u8,
+        out: &mut Outbox<NbtOutput>,
+        write: impl Fn(Ipv4Addr, &mut Vec<u8>),
+    ) {
+        // Every adapter speaks on its own subnet, and for its own address.
+        let speaks =
+            |&position: &usize| adapter == ALL_ADAPTERS || position == usize::from(adapter);
+        for position in (0..=self.more_addresses.len()).filter(speaks) {
+            let from = self.address_at(position);
+            let bytes = out.write(|buffer| write(from, buffer));
+            out.push(NbtOutput::Broadcast { from, bytes });
+        }
+    }
+
+    /// The address of an adapter, the first one being number 0.
+    pub(super) fn address_at(&self, position: usize) -> Ipv4Addr {
+        let more = position.checked_sub(1).and_then(|i| self.more_addresses.get(i));
+        more.copied().unwrap_or(self.address)
+    }
+
+    pub(super) fn set_state(
+        &mut self,
+        index: usize,
+        state: NameState,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let held = &mut self.names[index];
+        if held.state != state {
+            held.state = state;
+            out.push(held.state_output());
+            self.tell_if_held(index, out);
+        }
+    }
+
+    /// Puts another server in use, if it is not already.
+    pub(super) fn use_server(&mut self, server: u8, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        self.choice.down_until = SimTime::ZERO;
+        let from = self.choice.current;
+        if from == server {
+            return;
+        }
+        self.choice.switch_to(server, self.config.profile.return_rule, now);
+        let list = self.server_list();
+        let (from, to) = (list[usize::from(from)], list[usize::from(server)]);
+        out.push(NbtOutput::ServerSwitched { from, to });
+    }
+
+    fn boot(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if self.life != NbtLife::Off {
+            return;
+        }
+        self.life = NbtLife::Running;
+        if !self.config.profile.preloads_before_network {
+            self.preload(Vec::new(), now);
+        }
+        for held in &mut self.names {
+            held.timer = now + self.config.profile.service_spacing * u64::from(held.service);
+            out.push(held.state_output());
+        }
+    }
+
+    fn shut_down(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if !self.is_running() {
+            if self.life == NbtLife::Off {
+                self.life = NbtLife::Stopping;
+                self.names.clear();
+            }
+            return;
+        }
+        self.life = NbtLife::Stopping;
+        self.choice.probe_at = SimTime::MAX;
+        for query in std::mem::take(&mut self.queries) {
+            self.answer(&query, Resolution::NotFound, Answered::Nobody, now, out);
+        }
+        self.give_up_statuses(now, out);
+        let releases_all = self.config.profile.releases_all_at_shutdown;
+        let stays = |suffix| {
+            matches!(suffix, Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS)
+        };
+        self.names.retain(|held| releases_all || held.is_leaving() || !stays(held.name.suffix()));
+        self.release_where(now, out, |_| true);
+    }
+
+    /// Begins the release of all names that `applies` to.
+    fn release_where(
+        &mut self,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+        applies: impl Fn(&LocalName) -> bool,
+    ) {
+        // Backwards, because a release that has nothing to send removes its name at once.
+        for index in (0..self.names.len()).rev() {
+            if applies(&self.names[index]) {
+                self.begin_release(index, AfterRelease::Remove, now, out);
+            }
+        }
+    }
+
+    pub(super) fn add_name(
+        &mut self,
+        startup: StartupName,
+        adapter: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        if matches!(self.life, NbtLife::Stopping | NbtLife::Stopped) {
+            return;
+        }
+        if self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
+            return;
+        }
+        if let Some(index) = self.find_on(&startup.name, adapter) {
+            let held = &mut self.names[index];
+            held.users = held.users.saturating_add(1);
+            if held.is_leaving() {
+                held.after_release = AfterRelease::ClaimAgain;
+                held.users = 1;
+            } else if held.state == NameState::Conflict {
+                // MS-NBTE 3.1.4.1: fails at once.
+                out.push(held.state_output());
+            }
+            return;
+        }
+        if self.names.len() >= NAMES_MAX {
+            return;
+        }
+        let mut held = LocalName { adapter, ..LocalName::new(startup) };
+        held.service = self.names.last().map_or(0, |last| last.service.saturating_add(1));
+        if self.is_running() {
+            held.timer = now;
+            out.push(held.state_output());
+        }
+        self.names.push(held);
+    }
+
+    pub(super) fn remove_name(
+        &mut self,
+        name: &NetbiosName,
+        adapter: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(index) = self.find_on(name, adapter) else { return };
+        let held = &mut self.names[index];
+        held.users = held.users.saturating_sub(1);
+        if held.users == 0 {
+            let server_stops = held.name.suffix() == Suffix::SERVER;
+            self.server_name_lost |= server_stops && self.config.profile.forgets_server_name;
+            self.begin_release(index, AfterRelease::Remove, now, out);
+        }
+    }
+
+    /// All names are claimed again, with whom that is done now.
+    fn claim_anew(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if !self.is_up() {
+            return;
+        }
+        self.tell_settings(out);
+        for index in (0..self.names.len()).rev() {
+            if self.names[index].is_leaving() {
+                self.restart_release(index, now, out);
+            } else {
+                // A name in conflict is tried again too (MS-NBTE 3.1.7).
+                self.set_state(index, NameState::Registering, out);
+                self.plan_claim(index, now);
+            }
+        }
+        self.restart_queries(now, out);
+    }
+
+    fn set_servers(&mut self, servers: &[Ipv4Addr], now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if *self.servers == *servers {
+            return;
+        }
+        self.replace_servers(servers);
+        if !self.is_up() {
+            return;
+        }
+        self.tell_settings(out);
+        for index in (0..self.names.len()).rev() {
+            if self.names[index].is_leaving() {
+                self.restart_release(index, now, out);
+            } else if self.names[index].state != NameState::Conflict {
+                let waits_for_its_service = self.names[index].phase == NamePhase::Idle
+                    && self.names[index].state == NameState::Registering
+                    && self.names[index].timer != SimTime::MAX;
+                if !waits_for_its_service {
+                    self.plan_claim(index, now);
+                }
+            }
+        }
+        self.restart_queries(now, out);
+    }
+
+    fn replace_servers(&mut self, servers: &[Ipv4Addr]) {
+        if *self.servers != *servers {
+            self.servers = servers.into();
+        }
+        self.choice = ServerChoice::new();
+    }
+
+    fn release_refresh(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let Some(pause) = self.config.profile.release_refresh else { return };
+        if !self.is_running() || now < self.release_refresh_at {
+            return;
+        }
+        self.release_refresh_at = now + pause;
+        if self.server_count() > 0 {
+            self.use_server(0, now, out);
+        }
+        self.choice = ServerChoice::new();
+        self.granted = false;
+        self.adapters_forgotten = self.config.profile.reregisters_first_adapter;
+        for index in (0..self.names.len()).rev() {
+            if self.names[index].state == NameState::Conflict {
+                self.set_state(index, NameState::Registering, out);
+                self.plan_claim(index, now);
+            } else if !self.names[index].is_leaving() {
+                self.begin_release(index, AfterRelease::ClaimAgain, now, out);
+            }
+        }
+    }
+
+    /// The earliest thing to do. Of several at one time: names in their order, queries, the probe.
+    fn first_due(&self) -> Option<(SimTime, NbtDue)> {
+        if !self.is_up() {
+            return None;
+        }
+        let mut first = (self.choice.probe_at, NbtDue::Probe);
+        if let Some((at, index)) = self.errands.as_ref().and_then(|errands| errands.first_status())
+            && at <= first.0
+        {
+            first = (at, NbtDue::Status(index));
+        }
+        for (index, query) in self.queries.iter().enumerate().rev() {
+            if query.timer <= first.0 {
+                first = (query.timer, NbtDue::Query(index));
+            }
+        }
+        for (index, held) in self.names.iter().enumerate().rev() {
+            if held.timer <= first.0 {
+                first = (held.timer, NbtDue::Name(index));
+            }
+        }
+        (first.0 != SimTime::MAX).then_some(first)
+    }
+
+    /// Does everything that is due. Every step uses up a try, or moves or removes the deadline it served.
+    fn act(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        self.next_due = SimTime::MAX;
+        while let Some((at, due)) = self.first_due() {
+            if at > now {
+                self.next_due = at;
+                break;
+            }
+            match due {
+                NbtDue::Name(index) => self.name_due(index, now, out),
+                NbtDue::Query(index) => self.query_due(index, now, out),
+                NbtDue::Status(index) => self.status_due(index, now, out),
+                NbtDue::Probe => self.probe_due(now, out),
+            }
+        }
+        if self.life == NbtLife::Stopping && self.names.is_empty() {
+            self.life = NbtLife::Stopped;
+            out.push(NbtOutput::Stopped);
+        }
+    }
+
+    /// The wait of a name for its phase ended.
+    fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let held = &self.names[index];
+        let tries = held.patience().tries(&self.config.profile);
+        match held.phase {
+            NamePhase::Idle => self.begin_due(index, now, out),
+            // Windows broadcasts a release once, not three times as RFC 1002 5.1.1.4 has it (captured).
+            NamePhase::ReleaseBroadcast => self.released(index, now, out),
+            NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
+            _ if held.tries < tries => self.send_request(index, now, out),
+            NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
+            NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release => {
+                self.server_failed(index, now, out)
+            }
+        }
+    }
+
+    /// Begins what an idle name waits for.
+    fn begin_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let held = &self.names[index];
+        match held.state {
+            NameState::Registered { by: Registrar::Wins(_) } if !held.claim_again => {
+                self.sweep(now, out);
+            }
+            NameState::Registered { by: Registrar::Broadcast } => self.claim_group(now, out),
+            NameState::Registered { .. } | NameState::Registering => {
+                self.begin_claim(index, now, out);
+            }
+            NameState::Conflict | NameState::Released => {
+                self.names[index].timer = SimTime::MAX;
+            }
+        }
+    }
+
+    /// Sets the retry wait of a name that no server has accepted.
+    pub(super) fn retry_later(&mut self, index: usize, now: SimTime) {
+        let wait = self.config.profile.retry_wait(self.granted);
+        let asks = self.will_ask() && self.claims_as(index) != NodeType::B;
+        let held = &mut self.names[index];
+        held.phase = NamePhase::Idle;
+        held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
+    }
+}
+
+impl Machine for NbtClient {
+    type Input<'a> = NbtInput<'a>;
+    type Output = NbtOutput;
+
+    fn handle(&mut self, input: NbtInput<'_>, now: Now, out: &mut Outbox<NbtOutput>) {
+        let now = now.time;
+        match input {
+            NbtInput::Boot => self.boot(now, out),
+            NbtInput::ShutDown => self.shut_down(now, out),
+            NbtInput::Datagram { from, broadcast, bytes } => {
+                if let Ok(packet) = &NamePacket::decode(bytes) {
+                    self.receive(from, broadcast, packet, now, out);
+                }
+            }
+            NbtInput::Overheard { from, subnet, bytes } => {
+                if let Ok(packet) = &NamePacket::decode(bytes) {
+                    self.overhear(from, subnet, packet, now, out);
+                }
+            }
+            NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
+            NbtInput::Resolve { request, name } => {
+                self.resolve(Query::new(QueryOwner::Program(request), name, now), now, out);
+            }
+            NbtInput::Call(call) => self.call(call, now, out),
+            NbtInput::AddName { name, kind } => {
+                self.add_name(StartupName::later(name, kind), ALL_ADAPTERS, now, out);
+            }
+            NbtInput::RemoveName { name } => self.remove_name(&name, ALL_ADAPTERS, now, out),
+            NbtInput::LogOn { user } => {
+                let name = user.with_suffix(Suffix::MESSENGER);
+                let name = StartupName { user: true, ..StartupName::later(name, NameUse::Unique) };
+                self.add_name(name, ALL_ADAPTERS, now, out);
+            }
+            NbtInput::LogOff => self.release_where(now, out, |held| held.of_user),
+            NbtInput::AddressChanged { address, servers } => {
+                if self.is_up() && self.config.profile.releases_on_address_change {
+                    self.release_old_address(out);
+                }
+                self.address = address;
+                self.replace_servers(servers);
+                self.claim_anew(now, out);
+            }
+            NbtInput::SetServers { servers } => self.set_servers(servers, now, out),
+            NbtInput::Configure { config } => {
+                if config.scope != self.config.scope {
+                    self.cache.purge();
+                }
+                (self.config, self.choice) = (config, ServerChoice::new());
+                self.claim_anew(now, out);
+            }
+            NbtInput::Purge => self.cache.purge(),
+            NbtInput::Reload => {
+                self.cache.purge();
+                self.preload(Vec::new(), now);
+            }
+            NbtInput::ReleaseRefresh => self.release_refresh(now, out),
+        }
+        self.act(now, out);
+    }
+
+    fn on_deadline(&mut self, now: Now, out: &mut Outbox<NbtOutput>) {
+        self.act(now.time, out);
+    }
+
+    #[inline]
+    fn next_deadline(&self) -> Option<SimTime> {
+        (self.next_due != SimTime::MAX).then_some(self.next_due)
+    }
+}

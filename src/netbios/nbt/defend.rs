@@ -1,0 +1,204 @@
+//! Holding names against others: claims refused, queries answered, demands obeyed (MS-NBTE 3.1.5.1,
+//! RFC 1002 5.1.1.5, Q120752).
+//!
+//! | local name | claim by another | broadcast query | unicast query |
+//! |---|---|---|---|
+//! | registered, unique | refused | yes | yes |
+//! | registered, group | unique claims refused | yes | yes |
+//! | in conflict | silence | silence | no |
+//! | being claimed or released, or unknown | silence | silence | no |
+//! | registered, begins with `*` | silence | yes | yes |
+
+use super::client::NbtClient;
+use super::name_table::{LocalName, NamePhase};
+use super::planted::NbtMistake;
+use super::types::{NameState, NbtOutput};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::Outbox;
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::compose::Responder;
+use winstorm_wire::name_service::{
+    NameFlags, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode, Question,
+    Rcode, TYPE_NB, TYPE_NBSTAT, compose,
+};
+
+/// Somebody demanded that a name be given up (Q120752).
+const EVENT_DEMAND: u16 = 4320;
+
+impl NbtClient {
+    /// Takes a request.
+    pub(super) fn receive_request(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        from: SocketAddrV4,
+        broadcast: bool,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(question) = &packet.question else {
+            return;
+        };
+        match packet.flags.opcode() {
+            Opcode::Query if question.rr_type == TYPE_NBSTAT => {
+                self.answer_node_status(packet.id, name, from, out);
+            }
+            Opcode::Query if question.rr_type == TYPE_NB => {
+                self.answer_query(packet, question, from, broadcast, out);
+            }
+            Opcode::Registration | Opcode::MultihomedRegistration => {
+                self.refuse_claim(packet, name, from, out);
+            }
+            Opcode::Release => {
+                let entry = packet.additional.as_ref().and_then(|record| record.entries().next());
+                // Members of a group come and go, and a rival that tells the subnet gives up its own claim.
+                let is_of_another = entry.is_some_and(|entry| {
+                    entry.flags.is_group() || broadcast && !self.has_address(entry.address)
+                });
+                if let Some(index) = self.held_for(name, from)
+                    && !is_of_another
+                    && !self.names[index].is_group()
+                {
+                    self.obey_demand(index, *from.ip(), out);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The name, if it is held on the side of this neighbour.
+    fn held_for(&self, name: &NetbiosName, from: SocketAddrV4) -> Option<usize> {
+        self.find_on(name, self.adapter_near(*from.ip()))
+            .filter(|&index| self.names[index].is_held())
+    }
+
+    /// Answers a query from the local table. A unicast query is always answered: it may be a server's
+    /// challenge, or a neighbour's.
+    fn answer_query(
+        &mut self,
+        packet: &NamePacket<'_>,
+        question: &Question,
+        from: SocketAddrV4,
+        broadcast: bool,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let (asked, name) = ((packet.id, packet.flags), &question.name);
+        if let Some(index) = self.held_for(name, from) {
+            let flags = self.flags_of(index);
+            let entry = |&address: &Ipv4Addr| NbEntry { flags, address };
+            let ((first, more), ttl) = (self.addresses_of(index), self.config.profile.name_ttl);
+            let entries = Vec::from_iter([&first].into_iter().chain(more).map(entry));
+            self.reply(from, out, |buffer| {
+                compose::query_answer(question, asked, Responder::EndNode, ttl, &entries, buffer);
+            });
+        } else if !broadcast {
+            let ((id, request), scope) = (asked, &question.scope);
+            self.reply(from, out, |buffer| {
+                let (who, code) = (Responder::EndNode, Rcode::NameError);
+                compose::negative_query_response(id, who, code, name, scope, request, buffer);
+            });
+        }
+    }
+
+    /// Refuses another host's claim to a name held here.
+    fn refuse_claim(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        from: SocketAddrV4,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(claimed) = packet.additional.as_ref().and_then(|record| record.entries().next())
+        else {
+            return;
+        };
+        let Some(index) = self.held_for(name, from) else {
+            return;
+        };
+        if self.config.profile.planted.contains(&NbtMistake::NoDefence) {
+            return;
+        }
+        let both_groups = claimed.flags.is_group() && self.names[index].is_group();
+        if both_groups || name.as_bytes()[0] == b'*' || self.has_address(claimed.address) {
+            return;
+        }
+        let entry = NbEntry { flags: self.flags_of(index), address: self.addresses_of(index).0 };
+        let (id, scope) = (packet.id, &self.config.scope);
+        self.reply(from, out, |buffer| {
+            compose::registration_response(id, Rcode::Active, name, scope, 0, entry, buffer);
+        });
+    }
+
+    /// Takes an unsolicited registration answer: a conflict demand (RFC 1002 4.2.8). False if it is none,
+    /// or not for this host.
+    pub(super) fn receive_demand(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        from: Ipv4Addr,
+        out: &mut Outbox<NbtOutput>,
+    ) -> bool {
+        let flags = packet.flags;
+        if flags.opcode() != Opcode::Registration || flags.rcode() != Rcode::Conflict {
+            return false;
+        }
+        let Some(index) = self.find(name) else { return false };
+        self.obey_demand(index, from, out);
+        true
+    }
+
+    fn obey_demand(&mut self, index: usize, from: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
+        let foreign = !self.server_list().contains(&from);
+        if !self.names[index].is_held() || (foreign && self.config.profile.ignores_foreign_demands)
+        {
+            return;
+        }
+        self.lose_name(index, EVENT_DEMAND, from, out);
+    }
+
+    /// Answers a node status request with the table of local names (RFC 1002 4.2.18).
+    fn answer_node_status(
+        &mut self,
+        id: u16,
+        name: &NetbiosName,
+        from: SocketAddrV4,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        if *name != NetbiosName::ANY && self.find(name).is_none() {
+            return;
+        }
+        let (names, scope) = (self.status_names(), &self.config.scope);
+        let statistics = NodeStatistics::new(self.unit_id());
+        self.reply(from, out, |buffer| {
+            compose::node_status_response(id, name, scope, &names, &statistics, buffer);
+            buffer.resize(buffer.len() + usize::from(self.config.profile.status_padding), 0);
+        });
+    }
+
+    /// The local names as a node status shows them.
+    pub(super) fn status_names(&self) -> Vec<NodeStatusName> {
+        let node_type = self.node_type();
+        let status = |held: &LocalName| NodeStatusName {
+            name: held.name,
+            flags: NameFlags::active(held.is_group(), node_type)
+                .with_conflict(held.state == NameState::Conflict)
+                .with_deregistering(held.is_leaving()),
+        };
+        let shown = |held: &&LocalName| {
+            held.state != NameState::Registering || held.phase == NamePhase::Release
+        };
+        self.names.iter().filter(shown).map(status).collect()
+    }
+
+    /// The hardware address shown in node status answers: that of the simulated adapter, which is made of the
+    /// address, or zeros.
+    fn unit_id(&self) -> [u8; 6] {
+        match self.address.octets() {
+            _ if self.adapter_unknown => [0; 6],
+            [a, b, c, d] => [0x02, 0x00, a, b, c, d],
+        }
+    }
+
+    fn flags_of(&self, index: usize) -> NbFlags {
+        NbFlags::new(self.names[index].is_group(), self.node_type())
+    }
+}

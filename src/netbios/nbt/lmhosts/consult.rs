@@ -1,0 +1,86 @@
+//! When a client reads its file.
+//!
+//! No files travel here: a node status request for the server's name stands for the session in which an
+//! included file is fetched. Each time a server has answered or stayed silent, reading begins again with that
+//! knowledge.
+
+use super::table::{FileServer, Lmhosts};
+use crate::nbt::cache::CacheEntry;
+use crate::nbt::client::NbtClient;
+use crate::nbt::errands::{FileReading, StatusPurpose};
+use crate::nbt::query::QueryPhase;
+use crate::nbt::types::{Answered, NbtOutput, Resolution};
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::NetbiosName;
+
+impl NbtClient {
+    fn lmhosts(&self) -> Option<&Lmhosts> {
+        self.config.lmhosts.as_deref().filter(|_| self.config.profile.uses_lmhosts)
+    }
+
+    /// What the lines with `#PRE` say of a name.
+    pub(in crate::nbt) fn preloaded(&self, name: NetbiosName) -> Option<CacheEntry> {
+        let was_read = |server| {
+            Some(
+                self.errands
+                    .as_ref()
+                    .is_some_and(|errands| errands.preloaded_from.contains(&(server, true))),
+            )
+        };
+        self.lmhosts()?.preloaded(name, &self.config.profile, &was_read)
+    }
+
+    /// Finds out which files of servers the lines with `#PRE` are taken from; these have been tried.
+    pub(in crate::nbt) fn preload(&mut self, tried: Vec<(FileServer, bool)>, now: SimTime) {
+        let Some(file) = self.lmhosts() else { return };
+        let reading = FileReading { query: None, tried };
+        let next = file.untried(&self.config.profile, &|server| reading.reaches(server));
+        if let Some(errands) = &mut self.errands {
+            errands.preloaded_from.clone_from(&reading.tried);
+        }
+        if let Some((name, address)) = next {
+            self.ask_status(StatusPurpose::File(reading), name, address, now);
+        }
+    }
+
+    /// Turns to the file with a query that the network could not answer; false if there is none.
+    pub(in crate::nbt) fn consult_file(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) -> bool {
+        if self.lmhosts().is_none() {
+            return false;
+        }
+        let id = self.new_id();
+        let query = &mut self.queries[index];
+        (query.phase, query.id) = (QueryPhase::File, id);
+        // The timer is looked at once a period, so that up to two pass (Q314053).
+        query.timer = now + self.config.profile.lmhosts_timeout * 2;
+        self.read_on(FileReading { query: Some(id), tried: Vec::new() }, now, out);
+        true
+    }
+
+    /// Reads as far as the servers tried so far allow.
+    pub(in crate::nbt) fn read_on(
+        &mut self,
+        reading: FileReading,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(id) = reading.query else { return self.preload(reading.tried, now) };
+        let index =
+            self.queries.iter().position(|query| query.phase == QueryPhase::File && query.id == id);
+        let Some((index, file)) = index.zip(self.lmhosts()) else { return };
+        match file.search(self.queries[index].name, &self.config.profile, &|server| {
+            reading.reaches(server)
+        }) {
+            Ok(Some(entry)) => self.finish_with(index, entry, Answered::Lmhosts, now, out),
+            Ok(None) => self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out),
+            Err((name, address)) => {
+                _ = self.ask_status(StatusPurpose::File(reading), name, address, now)
+            }
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! From the text of a file and of those that it includes to a table.
+
+use super::run::MappingRun;
+use super::table::{FileServer, Lmhosts, LmhostsPart};
+use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsLine, read_lines};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Files that are opened for one table, each attempt counted. Chosen: sites have a handful.
+const FILES_MAX: usize = 64;
+
+/// A file as it was read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LmhostsFile {
+    /// What it is called, the same by whichever path it is included.
+    pub name: String,
+    /// What is in it.
+    pub text: Vec<u8>,
+}
+
+/// A line that is left out of a table.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LmhostsFlaw {
+    /// The name of its file.
+    pub file: String,
+    /// Its number, counted from 1.
+    pub line: u32,
+    /// What is wrong.
+    pub what: String,
+}
+
+impl Lmhosts {
+    /// Makes the table of a file. `open` gives the file that the path of an `#INCLUDE` stands for, or says
+    /// why there is none. Lines that cannot be used are left out and named, an `#INCLUDE` that loops among
+    /// them.
+    pub fn load(
+        file: &LmhostsFile,
+        open: impl FnMut(&str) -> Result<LmhostsFile, String>,
+    ) -> (Lmhosts, Vec<LmhostsFlaw>) {
+        let mut loader = LmhostsLoader {
+            open,
+            within: Vec::new(),
+            files: 1,
+            lines: 0,
+            preloaded: BTreeMap::new(),
+            flaws: Vec::new(),
+        };
+        (loader.table(file), loader.flaws)
+    }
+}
+
+struct LmhostsLoader<F> {
+    open: F,
+    /// The files that are being read, the outermost first.
+    within: Vec<String>,
+    files: usize,
+    /// Lines of all files so far.
+    lines: usize,
+    /// The lines with `#PRE` so far.
+    preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
+    flaws: Vec<LmhostsFlaw>,
+}
+
+impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
+    fn table(&mut self, file: &LmhostsFile) -> Lmhosts {
+        let flaw = |line, what| LmhostsFlaw { file: file.name.clone(), line, what };
+        let lines = read_lines(&file.text).unwrap_or_else(|error| {
+            self.flaws.push(flaw(error.line, error.mistake.to_string()));
+            Vec::new()
+        });
+        self.lines += lines.len();
+        self.within.push(file.name.clone());
+        let (mut parts, mut block) = (Vec::new(), None);
+        for (line, read) in lines {
+            let read = read.map_err(|skip| skip.reason());
+            if let Err(what) = read.and_then(|read| self.add(line, read, &mut parts, &mut block)) {
+                self.flaws.push(flaw(line, what));
+            }
+        }
+        self.flaws.extend(block.map(|(line, _)| flaw(line, "no #END_ALTERNATE follows".into())));
+        self.within.pop();
+        Lmhosts(parts)
+    }
+
+    /// Adds a line. `block` is the open block of alternates: its line, and its place among the parts.
+    fn add(
+        &mut self,
+        line: u32,
+        read: LmhostsLine,
+        parts: &mut Vec<LmhostsPart>,
+        block: &mut Option<(u32, usize)>,
+    ) -> Result<(), String> {
+        match read {
+            LmhostsLine::Mapping(mapping) => {
+                if mapping.keywords.preload {
+                    self.preloaded.insert(mapping.name, mapping.address);
+                }
+                if !matches!(parts.last(), Some(LmhostsPart::Mappings(_))) {
+                    parts.push(LmhostsPart::Mappings(MappingRun::default()));
+                }
+                if let Some(LmhostsPart::Mappings(run)) = parts.last_mut() {
+                    run.push(mapping);
+                }
+            }
+            LmhostsLine::Include(path) => {
+                let file = (self.server_of(&path)?, self.include(&path)?);
+                match block.map(|(_, place)| &mut parts[place]) {
+                    Some(LmhostsPart::Alternates(files)) => files.push(file),
+                    _ => parts.push(LmhostsPart::Alternates(vec![file])),
+                }
+            }
+            LmhostsLine::BeginAlternate if block.is_some() => {
+                return Err("the block above has no #END_ALTERNATE".into());
+            }
+            LmhostsLine::BeginAlternate => {
+                *block = Some((line, parts.len()));
+                parts.push(LmhostsPart::Alternates(Vec::new()));
+            }
+            LmhostsLine::EndAlternate => {
+                _ = block.take().ok_or("no #BEGIN_ALTERNATE goes before")?
+            }
+        }
+        Ok(())
+    }
+
+    fn include(&mut self, path: &str) -> Result<Lmhosts, String> {
+        if path.is_empty() {
+            return Err("#INCLUDE needs the path of a file".into());
+        }
+        if self.files >= FILES_MAX {
+            return Err(format!("the table is made of more than {FILES_MAX} files"));
+        }
+        if self.lines > LMHOSTS_LINES_MAX {
+            return Err(format!("the table has more than {LMHOSTS_LINES_MAX} lines already"));
+        }
+        self.files += 1;
+        let file = (self.open)(path)?;
+        if let Some(first) = self.within.iter().position(|name| *name == file.name) {
+            let round = self.within[first..].join("` includes `");
+            return Err(format!("the includes loop: `{round}` includes `{}`", file.name));
+        }
+        Ok(self.table(&file))
+    }
+
+    /// The server of a path such as `\\PDC\public\lmhosts`; none for a local one.
+    fn server_of(&self, path: &str) -> Result<Option<FileServer>, String> {
+        let Some(rest) = path.strip_prefix(r"\\") else { return Ok(None) };
+        let server = rest.split_once('\\').map_or(rest, |(server, _)| server);
+        let name = NetbiosName::new(server, Suffix::SERVER).map_err(|why| why.to_string())?;
+        match self.preloaded.get(&name) {
+            Some(&address) => Ok(Some((name, address))),
+            None => Err(format!("the server `{server}` needs a line with #PRE above its #INCLUDE")),
+        }
+    }
+}

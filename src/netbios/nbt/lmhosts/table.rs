@@ -1,0 +1,163 @@
+//! The lines of a file with those that it includes, and what they say of a name.
+
+use super::run::MappingRun;
+use crate::nbt::cache::{ADDRESSES_MAX, CacheEntry};
+use crate::nbt::profile::NbtProfile;
+use crate::wire::lmhosts::LmhostsMapping;
+use std::net::Ipv4Addr;
+use std::ops::ControlFlow;
+use std::ops::ControlFlow::{Break, Continue};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// An LMHOSTS file with everything that it includes.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Lmhosts(pub(super) Vec<LmhostsPart>);
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum LmhostsPart {
+    Mappings(MappingRun),
+    /// Files of which the first that can be read counts, each with its server unless it is local. A plain
+    /// `#INCLUDE` is a choice of one.
+    Alternates(Vec<(Option<FileServer>, Lmhosts)>),
+}
+
+/// The 20 name and the address of a server with an included file.
+pub(in crate::nbt) type FileServer = (NetbiosName, Ipv4Addr);
+
+/// Whether a server can be reached; `None` if that has to be found out.
+type Reaches<'a> = &'a dyn Fn(FileServer) -> Option<bool>;
+
+/// Reading ends early because enough is found, or at a server that has to be tried first.
+type Walked = ControlFlow<Option<FileServer>>;
+
+impl Lmhosts {
+    /// Every mapping, of all alternates too.
+    pub fn mappings(&self) -> Vec<LmhostsMapping> {
+        let mut all = Vec::new();
+        let _ = self.walk(true, &|_| Some(true), &mut |run| {
+            all.extend(run.lines.iter().map(|&(line, _)| line));
+            Continue(())
+        });
+        all
+    }
+
+    /// The first server that has to be tried before the whole file can be read.
+    pub(super) fn untried(&self, profile: &NbtProfile, reaches: Reaches<'_>) -> Option<FileServer> {
+        self.walk(profile.reads_all_alternates, reaches, &mut |_| Continue(())).break_value()?
+    }
+
+    /// What the lines with `#PRE` say of a name.
+    pub(super) fn preloaded(
+        &self,
+        name: NetbiosName,
+        profile: &NbtProfile,
+        reaches: Reaches<'_>,
+    ) -> Option<CacheEntry> {
+        let (mut found, mut room) = (MatchingLines::default(), profile.preloads_max);
+        let is_preloaded = Suffix::OF_COMPUTER.contains(&name.suffix());
+        let _ = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
+            for (line, above) in run.mentioning(name) {
+                if line.keywords.preload && *above < room {
+                    found.take(line, name, is_preloaded, profile);
+                }
+            }
+            room = room.saturating_sub(run.preloads);
+            Continue(())
+        });
+        found.entry(name, profile)
+    }
+
+    /// What the file says of a name, read from the top.
+    ///
+    /// # Errors
+    /// The server that has to be tried before reading can go on.
+    pub(super) fn search(
+        &self,
+        name: NetbiosName,
+        profile: &NbtProfile,
+        reaches: Reaches<'_>,
+    ) -> Result<Option<CacheEntry>, FileServer> {
+        let mut found = MatchingLines::default();
+        let any_suffix = !name.suffix().is_of_domain();
+        let end = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
+            let is_all =
+                run.mentioning(name).any(|(line, _)| found.take(line, name, any_suffix, profile));
+            if is_all { Break(None) } else { Continue(()) }
+        });
+        end.break_value().flatten().map_or(Ok(found.entry(name, profile)), Err)
+    }
+
+    fn walk(
+        &self,
+        all_alternates: bool,
+        reaches: Reaches<'_>,
+        visit: &mut dyn FnMut(&MappingRun) -> Walked,
+    ) -> Walked {
+        for part in &self.0 {
+            let files = match part {
+                LmhostsPart::Mappings(run) => {
+                    visit(run)?;
+                    continue;
+                }
+                LmhostsPart::Alternates(files) => files,
+            };
+            for (server, file) in files {
+                match server.map_or(Some(true), reaches) {
+                    None => return Break(*server),
+                    Some(false) => continue,
+                    Some(true) => file.walk(all_alternates, reaches, visit)?,
+                }
+                if !all_alternates {
+                    break;
+                }
+            }
+        }
+        Continue(())
+    }
+}
+
+/// What the lines read so far say of a name.
+#[derive(Default)]
+struct MatchingLines {
+    addresses: Vec<Ipv4Addr>,
+    group: bool,
+}
+
+impl MatchingLines {
+    /// Takes a line if it is about the name; one without a suffix is, if `any_suffix`. True if the line is a
+    /// whole answer, which replaces what was found before.
+    fn take(
+        &mut self,
+        line: &LmhostsMapping,
+        name: NetbiosName,
+        any_suffix: bool,
+        profile: &NbtProfile,
+    ) -> bool {
+        let is_named = match line.exact {
+            true => line.name == name,
+            false => any_suffix && line.name.with_suffix(name.suffix()) == name,
+        };
+        let is_member = [line.keywords.domain, line.keywords.group].contains(&Some(name));
+        if !is_named && !is_member {
+            return false;
+        }
+        self.group = is_member || name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        let is_one_of_several =
+            self.group || line.keywords.multihomed && profile.joins_multihomed_lines;
+        if !is_one_of_several {
+            self.addresses.clear();
+        }
+        if self.addresses.len() < ADDRESSES_MAX && !self.addresses.contains(&line.address) {
+            self.addresses.push(line.address);
+        }
+        !is_one_of_several
+    }
+
+    fn entry(mut self, name: NetbiosName, profile: &NbtProfile) -> Option<CacheEntry> {
+        if name.suffix() == Suffix::DOMAIN_CONTROLLERS {
+            self.addresses.truncate(profile.domain_lines_max.into());
+        }
+        let (&first, more) = self.addresses.split_first()?;
+        Some(CacheEntry { group: self.group, more: more.into(), ..CacheEntry::new(name, first) })
+    }
+}

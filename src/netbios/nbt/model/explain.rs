@@ -1,0 +1,96 @@
+//! Domains, NetBT clients and their names in words.
+
+use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
+use super::promised::LookupTarget;
+use crate::nbt::{NameUse, Role};
+use crate::wins::model::explain::describe_server;
+use winstorm_scenario::amounts::plural;
+use winstorm_scenario::{Cells, HostRef, Words, WorldPlan, changes};
+
+pub fn describe_targets(words: &Words<'_>, targets: &[LookupTarget]) -> String {
+    let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
+    let bare = targets.iter().filter(|t| t.host.is_none());
+    let mut names: Vec<String> =
+        bare.clone().take(Words::LISTED).map(|t| t.name.to_string()).collect();
+    if bare.clone().count() > Words::LISTED {
+        names.push(format!("{} more names", bare.count() - Words::LISTED));
+    }
+    if !hosts.is_empty() {
+        names.insert(0, words.hosts(&hosts));
+    }
+    names.join(", ")
+}
+
+/// One row for each domain.
+pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
+    let rows = (0..).map(DomainRef).zip(plan.domains());
+    rows.map(|(place, domain)| {
+        let what = if domain.workgroup { "workgroup" } else { "domain" };
+        let members = plural(plan.members_of(place).count(), "member");
+        vec![domain.name.clone(), domain.netbios.clone(), format!("{what}, {members}")]
+    })
+    .collect()
+}
+
+/// How a host's client is set up, line by line; what is changed in it comes behind `whose`.
+pub fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String> {
+    match words.plan.nbt_of(host) {
+        Some(nbt) => {
+            [client(words, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
+        }
+        None => vec!["without NetBIOS over TCP/IP".to_string()],
+    }
+}
+
+fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
+    let mut text = format!("{:?}-node", nbt.node_type);
+    if !nbt.config().keeps_node_type && words.plan.hosts[host.index()].address.is_unspecified() {
+        text.push_str(" unless its lease says otherwise");
+    }
+    let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
+    let servers = Vec::from_iter(
+        all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(&words, h))),
+    );
+    if !servers.is_empty() {
+        text.push_str(&format!(", asks {}", servers.join(", then ")));
+    }
+    let role = match nbt.role {
+        Role::Minimal => "workstation that shares nothing",
+        Role::Workstation => "workstation",
+        Role::Server => "server",
+        Role::BackupController => "backup controller",
+        Role::PrimaryController => "primary controller",
+    };
+    text.push_str(&format!(", {role}"));
+    if let Some(domain) = nbt.domain {
+        text.push_str(&format!(" in {}", words.plan.domains()[domain.index()].name));
+    }
+    if let Some(scope) = nbt.scope.as_ref().filter(|scope| !scope.is_none()) {
+        text.push_str(&format!(", scope {}", scope.text()));
+    }
+    if let Some(lines) = nbt.lmhosts.as_ref().map(|file| file.mappings()) {
+        let preloaded = lines.iter().filter(|line| line.keywords.preload).count();
+        text.push_str(&format!(
+            ", LMHOSTS with {} ({preloaded} #PRE)",
+            plural(lines.len(), "name")
+        ));
+    }
+    if nbt.local_master {
+        text.push_str(", master browser of its subnet");
+    }
+    text
+}
+
+/// The names of the first host of an entry beside the usual ones.
+pub fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
+    let more = words.plan.identity(host).ok()?;
+    let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
+    for (name, kind) in &more.extra {
+        names.push(format!("{}{name}", if *kind == NameUse::Group { "group " } else { "" }));
+    }
+    if names.is_empty() {
+        return None;
+    }
+    let whose = if count > 1 { format!(" on {}", words.host(host)) } else { String::new() };
+    Some(format!("registers {}{whose}", names.join(", ")))
+}

@@ -1,0 +1,108 @@
+//! Who holds which unique name, as watched: names with more than one live holder are found without a look at
+//! every host.
+
+use crate::nameserver::model::asked::NetbiosHostExt;
+use std::collections::BTreeMap;
+use winstorm_base::NameNumbers;
+use winstorm_scenario::HostRef;
+use winstorm_sim::World;
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+/// Live hosts that hold a unique name as registered.
+#[derive(Debug, Default)]
+pub struct HoldersOfNames {
+    numbers: NameNumbers,
+    /// By number: who has held the name longest. Nearly all have one holder, who needs no list.
+    first: Vec<Option<HostRef>>,
+    /// All holders of the names that have more than one.
+    several: BTreeMap<NetbiosName, Vec<HostRef>>,
+    /// By host: the numbers of its names.
+    by: Vec<Vec<u32>>,
+}
+
+impl HoldersOfNames {
+    /// Who holds a name.
+    pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
+        let number = || self.numbers.find(name.as_bytes());
+        let only = || number().map_or(&[][..], |number| self.first[number].as_slice());
+        self.several.get(name).map_or_else(only, Vec::as_slice)
+    }
+
+    fn name(&self, number: usize) -> NetbiosName {
+        NetbiosName::from_bytes(self.numbers.names()[number])
+    }
+
+    /// The names that a host holds.
+    pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
+        self.by.get(host.index()).into_iter().flatten().map(|&it| self.name(it as usize)).collect()
+    }
+
+    /// Every name that somebody holds.
+    pub fn names(&self) -> impl Iterator<Item = NetbiosName> {
+        (0..self.first.len()).filter(|&it| self.first[it].is_some()).map(|it| self.name(it))
+    }
+
+    /// Those that several hold, in order.
+    pub fn shared_names(&self) -> impl Iterator<Item = &NetbiosName> {
+        self.several.keys()
+    }
+
+    /// A host holds a name from now on.
+    pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
+        let number = self.numbers.number(name.as_bytes());
+        self.first.resize(self.numbers.names().len(), None);
+        self.by.resize_with(self.by.len().max(host.index() + 1), Vec::new);
+        if self.by[host.index()].contains(&(number as u32)) {
+            return;
+        }
+        self.by[host.index()].push(number as u32);
+        let first = *self.first[number].get_or_insert(host);
+        if first != host {
+            self.several.entry(name).or_insert_with(|| vec![first]).push(host);
+        }
+    }
+
+    /// A host does not hold a name any more.
+    pub fn let_go(&mut self, host: HostRef, name: NetbiosName) {
+        let Some(number) = self.numbers.find(name.as_bytes()) else { return };
+        let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
+        let Some(own) = self.by.get_mut(host.index()).filter(holds) else { return };
+        own.retain(|&own| own as usize != number);
+        self.first[number] = None;
+        if let Some(mut others) = self.several.remove(&name) {
+            others.retain(|&other| other != host);
+            self.first[number] = Some(others[0]);
+            if others.len() > 1 {
+                self.several.insert(name, others);
+            }
+        }
+    }
+
+    /// Whether any name has two live holders that clash.
+    pub fn any_contested(&self, world: &World) -> bool {
+        self.several.keys().any(|name| self.is_contested(name, world))
+    }
+
+    /// Whether a unique name has two live holders in one scope. Each subnet has its own holder of a 1D name:
+    /// two clash where they hear each other.
+    pub fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
+        let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
+        for holder in self.several.get(name).into_iter().flatten() {
+            let host = world.host(holder.id());
+            if name.suffix() != Suffix::LOCAL_MASTER {
+                places.push((host.netbios_scope(), None));
+                continue;
+            }
+            for (adapter, (_, on, _)) in (0..=u8::MAX).zip(world.adapters(holder.id())) {
+                if host.nbt().is_some_and(|nbt| nbt.holds_on(name, Some(adapter))) {
+                    places.push((host.netbios_scope(), Some(on)));
+                }
+            }
+        }
+        let all = places.len();
+        places.sort_unstable();
+        places.dedup();
+        places.len() < all
+    }
+}

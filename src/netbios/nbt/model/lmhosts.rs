@@ -1,0 +1,66 @@
+//! How a scenario gives a client its LMHOSTS file.
+//!
+//! Included files stand in the folder of the scenario: `\\PDC\public\hosts` is `PDC/public/hosts` there, or
+//! else just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`. Windows ignores the case of a
+//! path, so each is also tried in small letters.
+
+use crate::nbt::{Lmhosts, LmhostsFile};
+use crate::wire::lmhosts::{letters_of, misread};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use winstorm_scenario::Build;
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::{Item, Span, text_node};
+
+/// Mistakes that are shown of one table; a file that is something else has one in every line.
+const FLAWS_SHOWN: usize = 10;
+
+/// The table that a value gives: the path of a file, or its lines.
+pub(super) fn client_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
+    let main = match node.text() {
+        Some(path) => LmhostsFile { name: path.to_string(), text: build.read_file(node, "")? },
+        None => {
+            let lines = Vec::from_iter(node.items().iter().filter_map(Item::text));
+            LmhostsFile { name: String::new(), text: lines.join("\n").into_bytes() }
+        }
+    };
+    let mut texts = BTreeMap::from([(main.name.clone(), letters_of(&main.text).into_owned())]);
+    let (table, flaws) = Lmhosts::load(&main, |path| {
+        let file = included_file(build, path, node.span)?;
+        texts.insert(file.name.clone(), letters_of(&file.text).into_owned());
+        Ok(file)
+    });
+    for flaw in flaws.into_iter().take(FLAWS_SHOWN) {
+        let text = texts[&flaw.file].lines().nth(flaw.line as usize - 1).unwrap_or("");
+        build.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.what));
+    }
+    for (file, text) in &texts {
+        let lines = (1..).zip(text.lines());
+        let doubts = lines.filter_map(|line| Some((line, misread(line.1.trim(), true)?)));
+        for (line, what) in doubts.take(FLAWS_SHOWN) {
+            build.out.remark(at_line(node, file, line, what));
+        }
+    }
+    Some(Arc::new(table))
+}
+
+fn included_file(build: &mut Build<'_>, path: &str, span: Span) -> Result<LmhostsFile, String> {
+    let is_name = |part: &&str| !matches!(*part, "" | "." | "..") && !part.ends_with(':');
+    let parts = Vec::from_iter(path.split(['\\', '/']).filter(is_name));
+    let mut places = vec![parts.join("/"), parts.last().copied().unwrap_or(path).to_string()];
+    places.dedup();
+    let missing =
+        || format!("there is no `{}` in the folder of the scenario", places.join("` or `"));
+    let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
+    let name = spellings.find(|place| build.has_file(place)).ok_or_else(missing)?;
+    let text = build.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
+    Ok(LmhostsFile { name, text })
+}
+
+/// Points at a line of a file or, if that has no name, of the list in the scenario.
+fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Mistake {
+    match file {
+        "" => Mistake::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),
+        _ => Mistake::new(node.span, what).in_line(file, number, text),
+    }
+}

@@ -1,0 +1,260 @@
+//! How a scenario's domains and NetBT clients are read: names, servers, and what registries say of them.
+
+use super::lmhosts::client_lmhosts;
+use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, NbtPlanExt, PlainNbt};
+use super::words::{PARAMETERS, in_scope};
+use crate::nameserver::netbt_keys::{key_of, set_netbt};
+use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::model::reading::check_server;
+use std::net::Ipv4Addr;
+use winstorm_registry::Value;
+use winstorm_registry::services::netbt;
+use winstorm_registry::services::netbt::{NetBtParameters, NetBtSettings};
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::{Item, Span, Table};
+use winstorm_scenario::parameters::{Setting, set_parameters};
+use winstorm_scenario::{
+    Build, Changed, HostProfile, HostRef, STAYS, SaidIn, Values, in_capitals, known_key, values,
+};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{ScopeId, Suffix, WrittenName};
+
+pub fn read_domains(build: &mut Build<'_>) {
+    for entry in build.named("domain") {
+        let netbios = in_capitals(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
+        let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
+        build.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
+    }
+}
+
+/// The domain a value names.
+pub fn read_domain(build: &mut Build<'_>, node: &Item) -> Option<DomainRef> {
+    let names = Vec::from_iter(build.plan.domains().iter().map(|domain| domain.name.clone()));
+    let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
+    build.one_of(node, "domain", &names, none).map(DomainRef)
+}
+
+/// A new host: the client of its version, unless it has none, and its further names.
+pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &str) {
+    if table.switch("nbt") != Some(false) && build.plan.nbt_of(host).is_none() {
+        let fresh = fresh_client(build.plan.group_of(host).profile, table.text("profile"));
+        build.plan.set_part_of_group(host, fresh);
+    }
+    let user = table.get("user").and_then(|node| {
+        node.table().map_or(Some(node), |each| each.get(build.plan.name_of(host)))
+    });
+    let mut name = |node: &Item, suffix| {
+        // An empty one has been reported.
+        let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
+        let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
+        written.map_err(|error| build.mistake(node.span, error.to_string())).ok()
+    };
+    let user = user.and_then(|node| name(node, Suffix::MESSENGER));
+    let mut extra = Vec::new();
+    for (key, kind) in [("names", NameUse::Unique), ("group_names", NameUse::Group)] {
+        let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
+        extra.extend(names.map(|name| (name, kind)));
+    }
+    build.plan.parts.of_mut().push(MoreNames { user, extra });
+}
+
+/// Sets up the client of a host and its group.
+pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let own = build.plan.hosts[host.index()].address;
+    let runs_wins = build.plan.own_wins(host).is_some();
+    let Some(mut nbt) = build.plan.nbt_of(host).cloned() else { return };
+    let (registry_type, registry_servers) = client_from_registry(build, host, &mut nbt, table);
+    for node in table.items("servers") {
+        let Some((address, server)) = build.address_of(node) else { continue };
+        if nbt.server_addresses.contains(&address) {
+            build.mistake(node.span, "this server is listed twice");
+            continue;
+        }
+        if let Some(server) = server {
+            check_server(build, host, server, address, node.span);
+        }
+        nbt.server_addresses.push(address);
+        nbt.server_hosts.push(server);
+    }
+    let limit =
+        table.count("servers_max").unwrap_or(0).max(nbt.profile.servers_max.into()) as usize;
+    if nbt.server_addresses.len() > limit
+        && let Some(node) = table.get("servers")
+    {
+        let message = format!("{} WINS servers are too many", nbt.server_addresses.len());
+        let hint = format!("this version takes {limit} (Q870623)");
+        build.out.refuse(node.span, message, hint);
+    }
+    nbt.plain.servers.clone_from(&nbt.server_addresses);
+    if table.get("servers").is_none() {
+        nbt.plain.servers.extend(runs_wins.then_some(own));
+        let said = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
+        for &address in said.iter().take(limit) {
+            nbt.server_addresses.push(address);
+            nbt.server_hosts.push(build.plan.server_at(address));
+        }
+    }
+    nbt.plain.node_type = table.value("node_type");
+    let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
+    nbt.node_type = nbt.plain.node_type.or(registry_type).unwrap_or(usual);
+    nbt.domain = table.get("domain").and_then(|node| read_domain(build, node));
+    nbt.role = table.value("role").unwrap_or_default();
+    let controller = matches!(nbt.role, Role::BackupController | Role::PrimaryController);
+    let in_workgroup = nbt.domain.is_some_and(|d| build.plan.domains()[d.index()].workgroup);
+    if let Some(node) = table.get("role").filter(|_| controller)
+        && (in_workgroup || table.get("domain").is_none())
+    {
+        let message = "a domain controller needs a domain";
+        let hint = if in_workgroup { "a workgroup has none" } else { "add `domain`" };
+        build.out.refuse(node.span, message, hint);
+    }
+    nbt.local_master = table.is_on("local_master");
+    set_parameters(&PARAMETERS, &mut nbt.plain.profile, table);
+    nbt.changed.extend(set_parameters(&PARAMETERS, &mut nbt.profile, table));
+    nbt.services = table.items("services").iter().filter_map(NamedService::read).collect();
+    nbt.suffixes = table
+        .get("suffixes")
+        .map(|list| list.items().iter().filter_map(|node| read_suffix(build, node)).collect());
+    nbt.lmhosts = table.get("lmhosts").and_then(|node| client_lmhosts(build, node));
+    nbt.plain.scope = table
+        .get("scope")
+        .and_then(|node| build.netbios_scope(node, nbt.profile.capitalizes_scope));
+    nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
+    build.plan.set_part_of_group(host, nbt);
+}
+
+/// Sets up a client as the registry files of its host say: timers, tries, switches; its node type and its
+/// servers come back, if they are said.
+pub(super) fn client_from_registry(
+    build: &mut Build<'_>,
+    host: HostRef,
+    plan: &mut NbtPlan,
+    table: &Table,
+) -> (Option<NodeType>, Vec<Ipv4Addr>) {
+    let said = build.service_values(host, netbt::SERVICE);
+    let registry = &said.registry;
+    let key = known_key(netbt::PARAMETERS);
+    let reading = NetBtSettings::read(registry);
+    build.unusable(SaidIn::Host(host), &reading.mistakes);
+    build.unread(&said, &netbt::READS);
+    let NetBtSettings { parameters, servers, scope } = reading.is;
+    (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
+    for name in NetBtParameters::NAMES {
+        let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
+            continue;
+        };
+        if let Some(entry) = table.entries.iter().find(|entry| entry.key == scenario_key) {
+            let message = format!("`{scenario_key}` goes before `{name}` of the host's registry");
+            build.out.remark(Mistake::new(entry.key_span, message));
+        } else if let Some(number) = value.as_dword() {
+            if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
+                let message = format!("`{name}` is {number}");
+                let mistake = build.at_value(SaidIn::Host(host), &key, name, message);
+                build.out.add(mistake.hint(allowed));
+            }
+            plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });
+        }
+    }
+    let node_type =
+        parameters.node_type.or(parameters.dhcp_node_type).and_then(NodeType::from_number);
+    (node_type, servers)
+}
+
+/// Says what NetBT makes of what a step writes into the registries of these hosts.
+pub fn check_client_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
+    let (origin, written) = (said.origin, &said.registry);
+    if let Some(nbt) = hosts.iter().find_map(|&host| build.plan.nbt_of(host).cloned()) {
+        build.unusable(origin, &NetBtSettings::read(written).mistakes);
+        build.unread(said, &netbt::READS);
+        let key = known_key(netbt::PARAMETERS);
+        for name in NetBtParameters::NAMES {
+            let Some(number) = written.get(&key, name).and_then(Value::as_dword) else {
+                continue;
+            };
+            let Err(allowed) = set_netbt(&mut nbt.profile.clone(), name, number) else {
+                continue;
+            };
+            let remark = build.at_value(origin, &key, name, format!("`{name}` is {number}"));
+            build.out.remark(remark.hint(allowed).note(STAYS));
+        }
+    }
+}
+
+fn read_suffix(build: &mut Build<'_>, node: &Item) -> Option<Suffix> {
+    let text = node.text()?;
+    let suffix = Suffix::written(text);
+    if suffix.is_none() {
+        build.out.refuse(
+            node.span,
+            format!("`{text}` is no suffix"),
+            "write two hexadecimal digits",
+        );
+    }
+    suffix
+}
+
+/// The scope of the name that a table is about, and the words that follow the name for it.
+pub fn scope_of_name(build: &mut Build<'_>, table: &Table) -> (ScopeId, String) {
+    let scope =
+        table.get("scope").and_then(|node| build.netbios_scope(node, false)).unwrap_or_default();
+    let words = in_scope(&scope);
+    (scope, words)
+}
+
+/// Complains of a host without a NetBT client.
+pub fn needs_netbt(build: &mut Build<'_>, host: HostRef, span: Span) {
+    if build.plan.nbt_of(host).is_none() {
+        let name = build.plan.hosts[host.index()].name.clone();
+        build.mistake(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
+    }
+}
+
+/// The hosts that a value names, which must all have one.
+pub fn netbt_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
+    let hosts = build.host_set(node);
+    hosts.iter().for_each(|&host| needs_netbt(build, host, node.span));
+    hosts
+}
+
+/// The hosts of a condition: by default every client, or where there is none, whoever else has NetBT.
+pub fn read_askers(build: &mut Build<'_>, table: &Table) -> Vec<HostRef> {
+    if let Some(node) = table.get("hosts") {
+        return build.host_set(node);
+    }
+    let all = build.plan.host_refs().filter(|&host| build.plan.finds_names(host));
+    let (clients, servers): (Vec<_>, _) = all.partition(|&h| build.plan.group_of(h).are_clients);
+    if clients.is_empty() { servers } else { clients }
+}
+
+/// The client of a version, which the file calls `word`, not set up.
+fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
+    let word = word.unwrap_or("nt40");
+    // Only NT 4.0 has a client for each service pack.
+    let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
+    let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
+    if matches!(version, HostProfile::Nt351 { sp: 4.. }) {
+        profile.ands_subnets = false; // mended in service pack 4 (Q139985)
+    }
+    NbtPlan {
+        node_type: NodeType::B,
+        server_addresses: Vec::new(),
+        server_hosts: Vec::new(),
+        domain: None,
+        role: Role::Workstation,
+        local_master: false,
+        registry_sets_type: false,
+        scope: None,
+        lmhosts: None,
+        suffixes: None,
+        services: Vec::new(),
+        plain: PlainNbt {
+            profile: profile.clone(),
+            node_type: None,
+            servers: Vec::new(),
+            scope: None,
+        },
+        profile,
+        changed: Vec::new(),
+    }
+}

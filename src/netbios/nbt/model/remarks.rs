@@ -1,0 +1,177 @@
+//! What a scenario says of NetBT without effect, and master browsers too many: each is remarked, and the
+//! scenario runs all the same.
+
+use super::plan::{DomainRef, NbtPlanExt};
+use super::promised::NamesAsked;
+use super::targets::names_of_nobody;
+use crate::nbt::Role;
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::{Build, Edits, HostRef};
+use winstorm_sim::net::SubnetId;
+use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
+
+/// What a client does with its LMHOSTS file.
+const OF_LMHOSTS: &[&str] = &[
+    "uses_lmhosts",
+    "lmhosts_timeout",
+    "preloads_max",
+    "domain_lines_max",
+    "reads_all_alternates",
+    "joins_multihomed_lines",
+    "preloads_before_network",
+];
+/// What one with several adapters does.
+const OF_ADAPTERS: &[&str] =
+    &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
+/// What a client does with its servers, and with broadcasts.
+const OF_SERVERS: &[&str] =
+    &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
+const OF_BROADCASTS: &[&str] =
+    &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
+
+/// Remarks on the finished plan.
+pub fn remarks_on_clients(build: &mut Build<'_>) {
+    names_of_nobody(build);
+    without_voice(build);
+    users_elsewhere(build);
+    idle_lookups(build);
+    for (domain, entry) in (0..).map(DomainRef).zip(build.named("domain")) {
+        if build.plan.members_of(domain).next().is_none() && !build.changes("host.") {
+            let name = &entry.key;
+            let message = format!("`{name}` has no members: no host's `nbt.domain` names it");
+            build.out.remark(Mistake::new(entry.key_span, message));
+        }
+    }
+    for (host, table) in build.unchanging_hosts() {
+        // Its type, its servers and its switches stand in the registry too.
+        if build.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host)) {
+            continue;
+        }
+        idle_at_client(build, host, table.inner("nbt"));
+        idle_switches(build, host, table.inner("nbt"));
+    }
+    rival_masters(build);
+    domains_too_many(build);
+}
+
+/// More primary controllers than an answer to `*<1B>` has room for.
+fn domains_too_many(build: &mut Build<'_>) {
+    let is_primary = |host: &HostRef| {
+        build.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
+    };
+    let Some(host) = build.plan.host_refs().filter(is_primary).nth(ENTRIES_MAX) else { return };
+    let message = format!("browsers learn of {ENTRIES_MAX} domains at most from WINS");
+    let hint = "the list is one datagram here, where Windows uses RPC";
+    build.out.remark(Mistake::new(build.span_of(host), message).hint(hint));
+}
+
+/// Users at hosts that their entry does not have.
+fn users_elsewhere(build: &mut Build<'_>) {
+    for (first, table) in build.first_hosts() {
+        let users = table.inner("user");
+        for entry in &users.entries {
+            let template = |host: &HostRef| &build.plan.group_of(*host).template;
+            if build.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
+                build.no_effect(users, &entry.key, "it is no host of this entry");
+            }
+        }
+    }
+}
+
+/// Names that a host without NetBIOS is given.
+fn without_voice(build: &mut Build<'_>) {
+    for (host, table) in build.first_hosts() {
+        let (entry, mute) =
+            (&build.plan.group_of(host).template, build.plan.nbt_of(host).is_none());
+        for key in ["names", "group_names", "user"] {
+            let Some(span) = table.key_span(key).filter(|_| mute) else { continue };
+            let message = format!("`{key}` has no effect: `{entry}` has no NetBIOS");
+            build.out.remark(Mistake::new(span, message).hint("remove it, or `nbt = false`"));
+        }
+    }
+}
+
+/// Look-ups by hosts that never run, or that find nothing but their own names in the list: nobody looks
+/// himself up.
+fn idle_lookups(build: &mut Build<'_>) {
+    for (entry, workload) in build.named("workload").iter().zip(&build.plan.workloads) {
+        let Some(NamesAsked(targets)) = workload.what.facts.of().next() else { continue };
+        if workload.what.hosts.iter().all(|host| build.never_runs(*host)) {
+            let message = "nobody makes these look-ups: no such host is ever on";
+            let hint = "boot a host in a step, or name another";
+            build.out.remark(Mistake::new(entry.key_span, message).hint(hint));
+        }
+        let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
+        if let Some(host) = workload.what.hosts.iter().find(own).filter(|_| !targets.is_empty()) {
+            let name = build.plan.name_of(*host);
+            let message = format!("`{name}` looks nothing up here: the only name is its own");
+            build.out.remark(Mistake::new(entry.key_span, message));
+        }
+    }
+}
+
+/// What a client is told of servers that it never asks, or of broadcasts that it never sends.
+fn idle_at_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let Some(nbt) = build.plan.nbt_of(host) else { return };
+    let (keys, why) = match nbt.node_type {
+        // A lease may bring servers.
+        _ if nbt.plain.node_type.is_none()
+            && build.plan.hosts[host.index()].address.is_unspecified() =>
+        {
+            return;
+        }
+        _ if nbt.server_addresses.is_empty() => (OF_SERVERS, "it has no WINS server"),
+        NodeType::B => (OF_SERVERS, "a B-node asks no server"),
+        NodeType::P => (OF_BROADCASTS, "a P-node never broadcasts"),
+        _ => return,
+    };
+    if nbt.node_type == NodeType::B && !nbt.server_addresses.is_empty() {
+        build.no_effect(table, "servers", why);
+    }
+    keys.iter().for_each(|key| build.no_effect(table, key, why));
+}
+
+/// Switches of something that a client does not have.
+fn idle_switches(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let Some(nbt) = build.plan.nbt_of(host) else { return };
+    let has_lease = build.plan.hosts[host.index()].address.is_unspecified();
+    let may_be_m = nbt.node_type == NodeType::M || has_lease;
+    let needs: [(bool, &[&str], &str); 7] = [
+        (has_lease, &["typed_servers_make_h"], "it takes no lease"),
+        (may_be_m, &["swaps_for_each_name"], "it is no M-node"),
+        (nbt.lmhosts.is_some(), OF_LMHOSTS, "it has no `lmhosts`"),
+        (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
+        (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
+        (nbt.plain.scope.is_some(), &["capitalizes_scope"], "it has no `scope`"),
+        (build.plan.hosts[host.index()].adapters().count() > 1, OF_ADAPTERS, "it has one adapter"),
+    ];
+    for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
+        keys.iter().for_each(|key| build.no_effect(table, key, why));
+    }
+}
+
+/// Two claimants of a domain's 1D name on one subnet: an election would have left one (Q102878).
+fn rival_masters(build: &mut Build<'_>) {
+    let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
+    // One remark an entry.
+    let mut told = None;
+    for (host, own) in build.plan.host_refs().zip(&build.plan.hosts) {
+        let Some(nbt) = build.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };
+        let (span, two) = (build.span_of(host), &own.name);
+        let group = (nbt.domain, nbt.scope.clone().unwrap_or_default());
+        match masters.iter().find(|(on, of, _)| *of == group && own.address_on(*on).is_some()) {
+            _ if told == Some(span) => {}
+            Some((on, _, one)) => {
+                let subnet = &build.plan.subnets[on.index()].name;
+                let message =
+                    format!("`{one}` and `{two}` are both the master browser of subnet `{subnet}`");
+                let hint =
+                    "whichever claims the 1D name second is refused; give `local_master` to one";
+                build.out.remark(Mistake::new(span, message).hint(hint));
+                told = Some(span);
+            }
+            None => masters.extend(own.adapters().map(|(on, _)| (on, group.clone(), &**two))),
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! The hook through which another plugin takes over the name lookups of a host.
+
+use winstorm_sim::kernel::Kernel;
+use winstorm_sim::{HostId, World};
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::AskingProgram;
+
+/// A resolver that decides whether and when a lookup uses NetBIOS.
+///
+/// A plugin that installs one records it with `WorldPlan::set_part_of_group`. Hosts without one pass their
+/// lookups straight to NetBT.
+#[derive(Debug)]
+pub struct ResolverHook {
+    /// Starts a lookup on a host that is running and has an address.
+    pub resolve: fn(HostId, LookupRequest, &mut World, &mut Kernel),
+    /// Returns whether the first label of the host's current DNS domain is the given name, ignoring case.
+    pub is_in_domain: fn(HostId, &str, &World) -> bool,
+}
+
+/// A lookup that is passed to a [`ResolverHook`].
+#[derive(Copy, Clone, Debug)]
+pub struct LookupRequest {
+    /// The number with which the result must be reported.
+    pub request: u32,
+    /// The name to resolve.
+    pub name: NetbiosName,
+    /// The kind of program that asks.
+    pub program: AskingProgram,
+    /// Whether cached answers may be used; if not, the cache is flushed first.
+    pub use_cache: bool,
+}

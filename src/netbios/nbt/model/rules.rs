@@ -1,0 +1,202 @@
+//! How the claim of a unique name must end, for `rules_hold`.
+//!
+//! Silence is consent in NetBT, so what is won by broadcast is judged only if the network has lost and held
+//! up nothing meanwhile, and whoever should have spoken ran all the time.
+
+use super::NbtNews;
+use super::plan::NbtPlanExt;
+use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
+use crate::wins::model::WinsNews;
+use crate::wins::model::now::{serving, waiting};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{Observation, RequestKind};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_scenario::{NamedRule, Referee, Refereed, RuleBook};
+use winstorm_sim::{Happening, HostId, Life, What};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// RFC 1002 5.1.1.5.
+const UNIQUE_ON_SUBNET: NamedRule = NamedRule {
+    name: "unique-on-subnet",
+    says: "no host wins a name by broadcast that a neighbour holds",
+};
+/// Q155501.
+const SERVERS_FIRST: NamedRule = NamedRule {
+    name: "servers-first",
+    says: "no H-node starts with broadcasts while one of its WINS servers would answer",
+};
+/// RFC 1002 5.1.2.1.
+const GRANTED_ONLY: NamedRule = NamedRule {
+    name: "granted-only",
+    says: "no host uses a name that its WINS server has denied it",
+};
+
+pub(super) static BOOKS: &[RuleBook] = &[RuleBook {
+    rules: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
+    apply_to: |plan| plan.has_nbt(),
+    referee: || Box::<ClaimReferee>::default(),
+}];
+
+#[derive(Default)]
+struct ClaimReferee {
+    /// By name and claimant.
+    claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
+    /// Since when hosts have held names; some may have let go since.
+    holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
+    /// When each host last began to listen, or missed something.
+    steady_since: BTreeMap<HostId, SimTime>,
+    /// When each host's first claim since its boot began.
+    first_claims: BTreeMap<HostId, SimTime>,
+}
+
+struct OpenClaim {
+    began: SimTime,
+    /// What the network had counted by then.
+    mishaps: u64,
+    /// The hosts of servers that were asked for the name since, and whether they have said yes.
+    heard_by: BTreeMap<HostId, bool>,
+}
+
+impl Referee for ClaimReferee {
+    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+        let &Happening { at, host, what } = happening;
+        match (what, what.news()) {
+            (What::Up | What::Paused(_) | What::Moved | What::QueueFull, _)
+            | (_, Some(WinsNews::Up)) => {
+                self.steady_since.insert(host, at);
+            }
+            (What::Down(_), _) => _ = self.first_claims.remove(&host),
+            (_, Some(WinsNews::Observed(seen))) => self.at_server(host, seen),
+            _ => {}
+        }
+        let Some(&NbtNews::Name(name, state)) = what.news() else { return };
+        let Some(nbt) = run.world.host(host).nbt() else { return };
+        let claims = self.claims.entry(name).or_default();
+        match (state, claims.remove(&host)) {
+            (NameState::Registering, _) if is_judged(name, nbt) => {
+                let mishaps = run.world.net.mishaps();
+                claims.insert(host, OpenClaim { began: at, mishaps, heard_by: BTreeMap::new() });
+                self.first_claims.entry(host).or_insert(at);
+            }
+            (NameState::Registered { by }, Some(claim)) => {
+                let won = WonClaim { at, host, name, nbt, claim };
+                if let Some((rule, though)) = self.objection(&won, by, run) {
+                    let what = format!("{} holds {name}{though}", run.name_of(host));
+                    (run.broken)(rule, at, what);
+                }
+                self.holders.entry(name).or_default().insert(host, at);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The name of a master browser is settled by elections.
+fn is_judged(name: NetbiosName, nbt: &NbtClient) -> bool {
+    name.suffix() != Suffix::LOCAL_MASTER
+        && name.as_bytes()[0] != b'*'
+        && nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique)
+}
+
+struct WonClaim<'a> {
+    at: SimTime,
+    host: HostId,
+    name: NetbiosName,
+    nbt: &'a NbtClient,
+    claim: OpenClaim,
+}
+
+impl ClaimReferee {
+    fn at_server(&mut self, server: HostId, seen: &Observation) {
+        let (name, is_yes) = match *seen {
+            Observation::Answered { request: RequestKind::Query, .. } => return,
+            Observation::Answered { name, positive, .. } => (name, positive),
+            Observation::Dropped { name, .. } | Observation::ChallengeBegan { name } => {
+                (name, false)
+            }
+            _ => return,
+        };
+        for claim in self.claims.get_mut(&name).into_iter().flat_map(BTreeMap::values_mut) {
+            *claim.heard_by.entry(server).or_default() |= is_yes;
+        }
+    }
+
+    /// The rule by which a claim should not have ended so, and the end of a sentence that says why.
+    fn objection(
+        &self,
+        won: &WonClaim<'_>,
+        by: Registrar,
+        run: &Refereed<'_>,
+    ) -> Option<(NamedRule, String)> {
+        if let Registrar::Wins(server) = by {
+            let server =
+                host_of(server, run).filter(|one| won.claim.heard_by.get(one) == Some(&false))?;
+            return Some((
+                GRANTED_ONLY,
+                format!(", which {} has not given it", run.name_of(server)),
+            ));
+        }
+        if run.world.net.mishaps() != won.claim.mishaps || !self.was_there(won.host, won, run) {
+            return None;
+        }
+        if let Some(rival) = self.rival(won, run) {
+            return Some((
+                UNIQUE_ON_SUBNET,
+                format!(", and so does its neighbour {}", run.name_of(rival)),
+            ));
+        }
+        let server = run.name_of(self.idle_server(won, run)?);
+        Some((SERVERS_FIRST, format!(" by broadcast only, though its server {server} runs")))
+    }
+
+    /// Whether a host has run all through a claim, within reach of the claimant.
+    fn was_there(&self, host: HostId, won: &WonClaim<'_>, run: &Refereed<'_>) -> bool {
+        let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
+        run.world.host(host).life() == Life::On
+            && self.steady_since.get(&host).is_some_and(|&since| since <= won.claim.began)
+            && from.zip(to).is_some_and(|(from, to)| run.world.net.connects(from.0, to.0, won.at))
+    }
+
+    /// A neighbour that has held the name all through the claim. P-nodes hear no broadcasts.
+    fn rival(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
+        let defends = |nbt: &NbtClient| {
+            nbt.holds_on(&won.name, Some(0))
+                && nbt.node_type() != NodeType::P
+                && nbt.config().scope == won.nbt.config().scope
+        };
+        let earlier = self.holders.get(&won.name)?.iter().filter(|held| *held.1 < won.claim.began);
+        earlier.map(|held| *held.0).filter(|&other| other != won.host).find(|&other| {
+            run.world.host(other).subnet() == run.world.host(won.host).subnet()
+                && run.world.host(other).nbt().is_some_and(defends)
+                && self.was_there(other, won, run)
+        })
+    }
+
+    /// A server of the claimant that was ready, and has heard nothing. Only the first claims of a host count:
+    /// later ones may fall into its pause after all servers were silent.
+    fn idle_server(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
+        let must_ask = won.nbt.node_type() == NodeType::H
+            && !won.nbt.config().profile.claims_on_subnet_too
+            && self.first_claims.get(&won.host) == Some(&won.claim.began);
+        let servers = won.nbt.server_list().iter().filter(|_| must_ask);
+        servers.filter_map(|&address| host_of(address, run)).find(|&server| {
+            let host = run.world.host(server);
+            // A server's host answers for its own names without it.
+            let is_its_own = host.nbt().is_some_and(|nbt| nbt.holds_on(&won.name, None));
+            host.wins().is_some_and(|wins| !wins.core().profile.pause_until_replicated)
+                && waiting(host) == 0.0
+                && !is_its_own
+                && !won.claim.heard_by.contains_key(&server)
+                && self.was_there(server, won, run)
+        })
+    }
+}
+
+/// Where the server of an address runs.
+fn host_of(server: Ipv4Addr, run: &Refereed<'_>) -> Option<HostId> {
+    Some(serving(run.plan.server_at(server)?, run.plan, run.world))
+}

@@ -1,0 +1,59 @@
+//! The names that a host holds and has cached, as `nbtstat -n` and `nbtstat -c` show them.
+//! And what its lane on a page says.
+
+use super::NbtNews;
+use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nbt::{NameState, NameUse, Registrar};
+use winstorm_scenario::Glance;
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateHead, StateTables};
+use winstorm_sim::What;
+
+const NAMES: StateHead = ("names held", &["name", "kind", "state"]);
+const SERVERS: StateHead = ("name servers in use", &["server"]);
+const CACHE: StateHead = ("names cached", &["name", "address", "expires"]);
+
+pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+    let Some(nbt) = glance.host().nbt() else { return };
+    for own in nbt.owned_names() {
+        let state = match own.state {
+            NameState::Registering => "being registered".into(),
+            NameState::Registered { by: Registrar::Wins(server) } => {
+                format!("registered with {}", glance.who(server))
+            }
+            NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
+            NameState::Conflict => "in conflict".into(),
+            NameState::Released => "released".into(),
+        };
+        out.row(
+            NAMES,
+            &[&own.name, &if own.kind == NameUse::Group { "group" } else { "unique" }, &state],
+        );
+    }
+    nbt.current_server().into_iter().for_each(|server| out.row(SERVERS, &[&glance.who(server)]));
+    for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > glance.at) {
+        out.row(CACHE, &[&name, &address, &glance.when_at(expires)]);
+    }
+}
+
+pub(super) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
+    match what.news() {
+        Some(&NbtNews::ServerSwitched { to, .. }) => {
+            let is_away =
+                glance.host().nbt().is_some_and(|nbt| nbt.server_list().first() != Some(&to));
+            out.host_is(
+                "server",
+                is_away
+                    .then(|| (LaneTone::FailedOver, format!("failed over to {}", glance.who(to)))),
+            );
+        }
+        Some(NbtNews::Name(..)) => {
+            let mut names = glance.host().nbt().into_iter().flat_map(|nbt| nbt.owned_names());
+            let lost = names.find(|own| own.state == NameState::Conflict);
+            out.host_is(
+                "names",
+                lost.map(|own| (LaneTone::Troubled, format!("{} in conflict", own.name))),
+            );
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,195 @@
+//! The NetBIOS names that a scenario asks for: what a text stands for, and which of them nobody ever holds.
+
+use super::promised::{Holders, LookupTarget, NameHoldersExt};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::document::{Item, Span};
+use winstorm_scenario::{Build, HostRef};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// A name that the file asks for, and where; kept while it is read.
+#[derive(Debug)]
+struct Sought {
+    name: NetbiosName,
+    span: Span,
+    /// Whether it is looked up; else only its holders are looked at.
+    is_asked: bool,
+}
+
+/// The names a text stands for: `CORP#1C`, or hosts, whose server names are meant.
+pub fn lookup_targets(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+    let targets = targets_of(build, text, span);
+    for target in targets.iter().filter(|target| target.resource.is_none()) {
+        build.plan.parts.of_mut().push(Sought { name: target.name, span, is_asked: true });
+    }
+    targets
+}
+
+/// The one name a value stands for, of which only the holders are looked at.
+pub fn held_name(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
+    let targets = targets_of(build, node.text()?, node.span);
+    let target = only_one(build, targets, node.span)?;
+    if target.resource.is_none() {
+        let wanted = Sought { name: target.name, span: node.span, is_asked: false };
+        build.plan.parts.of_mut().push(wanted);
+    }
+    Some(target.name)
+}
+
+/// A name that nobody ever holds is most often a slip, and whatever is expected of it is empty.
+pub fn names_of_nobody(build: &mut Build<'_>) {
+    let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
+    for Sought { name, span, is_asked } in std::mem::take(build.plan.parts.of_mut()) {
+        let places = if is_asked { &mut asked } else { &mut counted };
+        places.entry(name).or_insert(span);
+    }
+    let holders = build.plan.holders(&counted.keys().copied().collect());
+    for (name, _) in holders.into_iter().filter(|(_, who)| who.is_nobody()) {
+        let near = like(&name, &build.plan.held_names());
+        let message = format!("nobody in this scenario ever holds `{}`", written(&name));
+        let remark = Mistake::new(counted[&name], message).suggest(near.as_deref());
+        build.out.remark(remark.note("how many hold it cannot be judged"));
+    }
+    let names: BTreeSet<NetbiosName> = asked.keys().copied().collect();
+    let holders = build.plan.holders(&names);
+    groups_of_nobody(build, &holders, &asked);
+    let nobodys = holders.into_iter().filter(|(_, who)| who.is_nobody());
+    let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
+    let held = if in_order.is_empty() { BTreeSet::new() } else { build.plan.held_names() };
+    // Of neighbours in a list that are like no name at all, one remark is enough.
+    let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
+    for (span, name) in in_order {
+        if let Some(near) = like(&name, &held) {
+            let message = format!("nobody in this scenario ever holds `{}`", written(&name));
+            let remark = Mistake::new(span, message).suggest(Some(&near));
+            build.out.remark(remark.note("every look-up of it fails"));
+            continue;
+        }
+        match lists.last_mut() {
+            Some((list, names)) if build.out.are_neighbours(*list, span) => {
+                list.end = span.end;
+                names.push(name);
+            }
+            _ => lists.push((span, vec![name])),
+        }
+    }
+    for (span, names) in lists {
+        let (first, it) = (names[0], if names.len() == 1 { "it" } else { "them" });
+        // It names them, so that another list is not taken for the same.
+        let what = match &names[..] {
+            [one] => format!("`{}`", written(one)),
+            [one, other] => format!("`{}` or `{}`", written(one), written(other)),
+            [one, .., last] => {
+                let count = names.len();
+                format!("any of the {count} names `{}` to `{}`", written(one), written(last))
+            }
+            [] => continue,
+        };
+        let message = format!("nobody in this scenario ever holds {what}");
+        let remark = Mistake::new(span, message).note(format!("every look-up of {it} fails"));
+        build.out.remark(match first.suffix() {
+            Suffix::DOMAIN_CONTROLLERS => {
+                remark.hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain")
+            }
+            Suffix::DOMAIN_MASTER => {
+                remark.hint("a host with `nbt.role = \"pdc\"` holds it for its domain")
+            }
+            _ => remark,
+        });
+    }
+}
+
+/// A group needs a member that lives: addresses without a host are not enough.
+fn groups_of_nobody(
+    build: &mut Build<'_>,
+    holders: &BTreeMap<NetbiosName, Holders>,
+    asked: &BTreeMap<NetbiosName, Span>,
+) {
+    for (name, who) in holders {
+        let lives = |address: &Ipv4Addr| build.plan.hosts.iter().any(|host| host.has(*address));
+        let given = !who.is_nobody() && who.hosts.is_empty();
+        if who.is_provided(name)
+            && given
+            && !who.addresses.iter().any(|(address, ..)| lives(address))
+        {
+            let message = format!("no host of this scenario is a member of `{}`", written(name));
+            let mistake = Mistake::new(asked[name], message);
+            build.out.remark(mistake.note("it has members by hand, and every look-up of it fails"));
+        }
+    }
+}
+
+fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+    // With its suffix it is a name, not a host.
+    if text.contains(['#', '<']) {
+        return match text.parse::<NetbiosName>() {
+            Ok(name) => vec![target_of(build, name)],
+            Err(error) => {
+                build.mistake(span, error.to_string());
+                Vec::new()
+            }
+        };
+    }
+    if let Ok(name) = NetbiosName::new(text, Suffix::SERVER)
+        && let resource @ Some(_) = build.plan.virtual_server_named(&name)
+    {
+        return vec![LookupTarget { name, host: None, resource }];
+    }
+    if !build.means_hosts(text) {
+        let near = nearest(text, build.hosts_by_name.keys().map(String::as_str));
+        let mistake = Mistake::new(span, format!("no host is called `{text}`")).suggest(near);
+        let note = format!(
+            "for a name that is no host's, write its suffix too: \"{}#20\"",
+            text.to_uppercase()
+        );
+        build.out.add(mistake.note(note));
+        return Vec::new();
+    }
+    let hosts = build.select(text, span).unwrap_or_default();
+    let name = |h: HostRef| {
+        let computer = &build.plan.hosts[h.index()].computer;
+        NetbiosName::new(computer, Suffix::SERVER).ok()
+    };
+    hosts
+        .into_iter()
+        .filter_map(|h| Some(LookupTarget { name: name(h)?, host: Some(h), resource: None }))
+        .collect()
+}
+
+/// Exactly one name.
+pub fn lookup_target(build: &mut Build<'_>, node: &Item) -> Option<LookupTarget> {
+    let targets = lookup_targets(build, node.text()?, node.span);
+    only_one(build, targets, node.span)
+}
+
+fn only_one(build: &mut Build<'_>, targets: Vec<LookupTarget>, span: Span) -> Option<LookupTarget> {
+    if targets.len() > 1 {
+        build.mistake(span, "one name is wanted here, not several");
+    }
+    targets.into_iter().next()
+}
+
+fn target_of(build: &Build<'_>, name: NetbiosName) -> LookupTarget {
+    let unique = !name.suffix().is_of_domain();
+    let host = build.hosts_by_computer.get(&name.text()).copied().filter(|_| unique);
+    let resource =
+        if unique && host.is_none() { build.plan.virtual_server_named(&name) } else { None };
+    LookupTarget { name, host, resource }
+}
+
+/// The held name that somebody who wrote this one may have meant.
+fn like(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
+    // Domain controllers, master browsers and elections have their names for different things.
+    let is_special = |name: &NetbiosName| name.suffix().is_of_domain();
+    let is_alike = |other: &&NetbiosName| {
+        other.suffix() == name.suffix() || !is_special(other) && !is_special(name)
+    };
+    let alike: Vec<String> = held.iter().filter(is_alike).map(written).collect();
+    nearest(&written(name), alike.iter().map(String::as_str)).map(String::from)
+}
+
+/// A NetBIOS name as scenario files write it.
+fn written(name: &NetbiosName) -> String {
+    format!("{}#{:02X}", name.text(), name.suffix().0)
+}

@@ -1,0 +1,106 @@
+//! The proxy agent: a WINS client that answers the broadcasts of B-nodes for hosts beyond the router
+//! (Q121004).
+//!
+//! It answers from its cache alone. What is not there it asks its server for, in time for the B-node's next
+//! try. It registers nobody: B-nodes stay unknown to WINS.
+
+use super::choice::OwnSubnet;
+use super::client::NbtClient;
+use super::query::{Query, QueryOwner};
+use super::types::NbtOutput;
+use std::net::SocketAddrV4;
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::name_service::compose::Responder;
+use winstorm_wire::name_service::{
+    NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NB, compose,
+};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// No more is asked for others while so many look-ups are on their way: the host needs room for its own.
+const PROXY_QUERIES_MAX: usize = super::resolve::QUERIES_MAX / 2;
+
+impl NbtClient {
+    /// Takes a broadcast about any name.
+    pub(super) fn overhear(
+        &mut self,
+        from: SocketAddrV4,
+        subnet: OwnSubnet,
+        packet: &NamePacket<'_>,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(question) =
+            packet.question.as_ref().filter(|question| question.rr_type == TYPE_NB)
+        else {
+            return;
+        };
+        let (name, scope) = (&question.name, &question.scope);
+        let serves = self.config.profile.proxy && self.is_running() && *scope == self.config.scope;
+        let is_own = self.has_address(*from.ip()) || self.find(name).is_some();
+        if !serves || is_own || packet.flags.is_response() || name.suffix() == Suffix::LOCAL_MASTER
+        {
+            return;
+        }
+        let claimed = packet.additional.as_ref().and_then(|record| record.entries().next());
+        match (packet.flags.opcode(), claimed) {
+            (Opcode::Query, _) => {
+                let known = self.known_to_proxy(*name, now, out);
+                // Neighbours answer for themselves.
+                let is_near = |entry: &NbEntry| {
+                    entry.address.is_broadcast() || entry.address & subnet.mask == subnet.network
+                };
+                if !known.is_empty() && !known.iter().any(is_near) {
+                    let (asked, ttl) = ((packet.id, packet.flags), self.config.profile.name_ttl);
+                    self.reply(from, out, |to| {
+                        compose::query_answer(question, asked, Responder::EndNode, ttl, &known, to)
+                    });
+                }
+            }
+            (Opcode::Registration, Some(claimed))
+                if self.config.profile.proxy_checks_claims && !claimed.flags.is_group() =>
+            {
+                let known = self.known_to_proxy(*name, now, out);
+                if let Some(&holder) = known.first()
+                    && known.iter().all(|entry| entry.address != claimed.address)
+                {
+                    self.reply(from, out, |to| {
+                        compose::registration_response(
+                            packet.id,
+                            Rcode::Active,
+                            name,
+                            scope,
+                            0,
+                            holder,
+                            to,
+                        )
+                    });
+                }
+            }
+            (Opcode::Release, _) => self.cache.forget(name),
+            _ => {}
+        }
+    }
+
+    /// What the cache says of a name. If that is nothing, the server is asked.
+    fn known_to_proxy(
+        &mut self,
+        name: NetbiosName,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) -> Vec<NbEntry> {
+        if let Some(entry) = self.preloaded(name).as_ref().or(self.cache.get(&name, now)) {
+            let flags = NbFlags::new(entry.group, NodeType::P);
+            return [&entry.first]
+                .into_iter()
+                .chain(&entry.more)
+                .map(|&address| NbEntry { flags, address })
+                .collect();
+        }
+        let query = Query::new(QueryOwner::Proxy, name, now);
+        let has_room = self.queries.len() < PROXY_QUERIES_MAX;
+        if has_room && !self.queries.iter().any(|other| other.goes_with(&query)) {
+            self.resolve(query, now, out);
+        }
+        Vec::new()
+    }
+}

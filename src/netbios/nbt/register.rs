@@ -1,0 +1,357 @@
+//! Claiming names: at servers, by broadcast, and what the answers mean (RFC 1001 15.2, Q155501).
+//!
+//! A server gets three requests, then the next one; silence of all sends H nodes to the subnet. A claim
+//! that nobody refuses by broadcast is held, and goes to the servers again later.
+
+use super::client::NbtClient;
+use super::name_table::{NamePhase, TTL_FOREVER};
+use super::planted::NbtMistake;
+use super::profile::ReturnRule;
+use super::servers::ServerStanding;
+use super::types::{NameState, NbtOutput, Registrar};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_wire::name_service::compose::Claim;
+use winstorm_wire::name_service::{NbFlags, NodeType, PORT, Rcode, compose};
+
+/// Duplicate name seen while claiming it (Q120752).
+const EVENT_DUPLICATE: u16 = 4319;
+
+impl NbtClient {
+    /// Makes a claim the next thing for this name, at once.
+    pub(super) fn plan_claim(&mut self, index: usize, now: SimTime) {
+        let held = &mut self.names[index];
+        held.phase = NamePhase::Idle;
+        held.timer = now;
+        held.claim_again = true;
+        held.failed = false;
+    }
+
+    /// Begins a claim by the procedure of the node type.
+    pub(super) fn begin_claim(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let can_ask = self.can_ask(now);
+        let held = &mut self.names[index];
+        held.claim_again = false;
+        held.failed = false;
+        held.address = 0;
+        match (held.is_by_broadcast(), self.claims_as(index)) {
+            (_, NodeType::B) | (false, NodeType::M) => {
+                self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out)
+            }
+            _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
+            (_, NodeType::H) => self.claim_unheard(index, now, out),
+            (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
+        }
+    }
+
+    /// Claims again, with the first one that is due, all names that only the subnet knows about.
+    pub(super) fn claim_group(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let until = now + self.config.profile.retry_wait(self.granted) / 2;
+        for index in 0..self.names.len() {
+            let held = &self.names[index];
+            if held.is_by_broadcast() && held.phase == NamePhase::Idle && held.timer <= until {
+                self.begin_claim(index, now, out);
+            }
+        }
+    }
+
+    /// An H node found no server for a claim: the subnet decides.
+    fn claim_unheard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
+            self.retry_later(index, now);
+        } else {
+            self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out);
+        }
+    }
+
+    /// Begins a request at a server.
+    pub(super) fn ask_server(
+        &mut self,
+        index: usize,
+        phase: NamePhase,
+        server: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let held = &mut self.names[index];
+        held.turns = 0;
+        held.phase = phase;
+        self.turn_to(index, server, now, out);
+    }
+
+    /// Sends the request anew: in another phase, to another server, or about another address.
+    pub(super) fn turn_to(
+        &mut self,
+        index: usize,
+        server: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let id = self.new_id();
+        let held = &mut self.names[index];
+        held.id = id;
+        held.server = server;
+        held.tries = 0;
+        self.send_request(index, now, out);
+    }
+
+    /// Sends the request of the name's phase, once more or for the first time.
+    pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let (held, profile) = (&mut self.names[index], &self.config.profile);
+        held.tries += 1;
+        held.timer = now + held.patience().wait_after(held.tries, profile);
+        let held = &self.names[index];
+        let multihomed = !self.addresses_of(index).1.is_empty();
+        let write = match held.phase {
+            NamePhase::Release | NamePhase::ReleaseBroadcast => release,
+            NamePhase::Overwrite => compose::overwrite,
+            NamePhase::Refresh | NamePhase::Probe if profile.refresh_opcode_9 => {
+                compose::refresh_alternate
+            }
+            NamePhase::Refresh | NamePhase::Probe => compose::refresh,
+            // MS-NBTE 3.1.4.1: unique names of a multihomed host, one address a packet.
+            NamePhase::Claim if multihomed => compose::multihomed_registration,
+            NamePhase::Claim | NamePhase::ClaimBroadcast | NamePhase::Idle => compose::registration,
+        };
+        if held.asks_server() {
+            let position = held.only_adapter().unwrap_or(held.address);
+            let claim = self.claim_of(index, self.address_at(position.into()), false);
+            let server = self.server_list()[usize::from(held.server)];
+            let (to, bytes) = (SocketAddrV4::new(server, PORT), out.write(|to| write(&claim, to)));
+            out.push(match multihomed && held.is_leaving() && !self.has_address(server) {
+                true => NbtOutput::SendFrom { from: claim.address, to, bytes },
+                false => NbtOutput::Send { to, bytes },
+            });
+        } else {
+            self.broadcast(held.adapter, out, |from, to| {
+                write(&self.claim_of(index, from, true), to)
+            });
+        }
+    }
+
+    /// Begins a broadcast claim or release.
+    pub(super) fn begin_broadcast(
+        &mut self,
+        index: usize,
+        phase: NamePhase,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        self.names[index].address = 0;
+        self.names[index].phase = phase;
+        self.turn_to(index, self.names[index].server, now, out);
+    }
+
+    /// What a packet about this name says.
+    pub(super) fn claim_of(&self, index: usize, address: Ipv4Addr, broadcast: bool) -> Claim<'_> {
+        let (held, profile) = (&self.names[index], &self.config.profile);
+        Claim {
+            id: held.id,
+            name: &held.name,
+            scope: &self.config.scope,
+            nb_flags: NbFlags::new(held.is_group(), self.node_type()),
+            address,
+            ttl: if broadcast { profile.broadcast_ttl } else { profile.name_ttl },
+            broadcast,
+        }
+    }
+
+    /// The server that has the name's request stayed silent, or could not serve it.
+    pub(super) fn server_failed(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let count = self.server_count();
+        let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
+        let turns = !self.config.profile.planted.contains(&NbtMistake::NoSecondary);
+        let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
+        let held = &mut self.names[index];
+        match held.phase {
+            NamePhase::Probe => self.set_refresh_timer(index),
+            NamePhase::Release => self.release_answered(index, false, now, out),
+            NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
+            _ if held.turns + 1 < count && turns => {
+                held.turns += 1;
+                let mut next = (held.server + 1) % count;
+                if swaps {
+                    // Another name may have swapped them a moment ago: then this one swaps them back.
+                    next = (self.choice.current + 1) % count;
+                    self.use_server(next, now, out);
+                }
+                self.turn_to(index, next, now, out);
+            }
+            _ => self.all_servers_failed(index, now, out),
+        }
+    }
+
+    fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        self.choice.all_silent(now, self.config.profile.wins_down);
+        if self.names[index].phase == NamePhase::Refresh {
+            self.refresh_failed(index, now, out);
+            return;
+        }
+        if self.config.profile.single_server_stays_b && self.server_count() == 1 {
+            self.choice.given_up = true;
+        }
+        match self.claims_as(index) {
+            NodeType::H => self.claim_unheard(index, now, out),
+            _ => self.retry_later(index, now),
+        }
+    }
+
+    /// All requests of a broadcast claim went unanswered.
+    pub(super) fn claim_unopposed(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        if !self.config.profile.overwrite_demand {
+            return self.claimed_by_broadcast(index, now, out);
+        }
+        (self.names[index].phase, self.names[index].tries) = (NamePhase::Overwrite, 0);
+        self.send_request(index, now, out);
+    }
+
+    /// Nobody refused the broadcast claim.
+    pub(super) fn claimed_by_broadcast(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
+        self.set_refresh_timers();
+        if self.claims_as(index) == NodeType::M && self.can_ask(now) {
+            self.ask_server(index, NamePhase::Claim, self.choice.current, now, out);
+        } else {
+            self.retry_later(index, now);
+        }
+    }
+
+    /// A server said yes to a claim, refresh or probe.
+    pub(super) fn was_granted(
+        &mut self,
+        index: usize,
+        ttl: u32,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let more = if self.adapters_forgotten { 0 } else { self.addresses_of(index).1.len() };
+        let held = &mut self.names[index];
+        let (server, phase) = (held.server, held.phase);
+        // RFC 1002 4.2.5: a time to live of zero is without end.
+        let ttl_min = self.config.profile.ttl_min.secs().min(u64::from(u32::MAX)) as u32;
+        held.ttl = if ttl == 0 { TTL_FOREVER } else { ttl.max(ttl_min) };
+        held.granted_at = now;
+        if usize::from(held.address) < more {
+            // The name is held from the first address on: the server asks there whether the next one is of
+            // the same host.
+            held.address += 1;
+            let by = Registrar::Wins(self.server_list()[usize::from(server)]);
+            self.set_state(index, NameState::Registered { by }, out);
+            self.turn_to(index, server, now, out);
+            return;
+        }
+        held.phase = NamePhase::Idle;
+        held.address = 0;
+        held.failed = false;
+        held.claim_again = false;
+        let by = Registrar::Wins(self.server_list()[usize::from(server)]);
+        self.set_state(index, NameState::Registered { by }, out);
+        self.granted = true;
+        self.choice.attempts = 0;
+        self.answered_registration(phase, server, now, out);
+        self.set_refresh_timers();
+    }
+
+    /// A server that answered a registration or refresh becomes the server in use (Q247559).
+    fn answered_registration(
+        &mut self,
+        phase: NamePhase,
+        server: u8,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let rule = self.config.profile.return_rule;
+        if server == self.choice.current {
+            self.choice.down_until = SimTime::ZERO;
+            if phase == NamePhase::Refresh && self.choice.standing == ServerStanding::Hold {
+                // The primary was asked first and stayed silent: another hour of probes.
+                self.choice.begin_grace(rule, now);
+            }
+            return;
+        }
+        let back = server == 0 && self.choice.standing != ServerStanding::Primary;
+        self.use_server(server, now, out);
+        if back && self.config.profile.refreshes_all_on_return {
+            let primary = NameState::Registered { by: Registrar::Wins(self.server_list()[0]) };
+            for held in &mut self.names {
+                if held.phase == NamePhase::Idle && held.is_at_server() && held.state != primary {
+                    held.timer = now;
+                    held.failed = true; // keeps the timer until the refresh
+                }
+            }
+        }
+    }
+
+    /// A server, or in a broadcast claim another host, said no.
+    pub(super) fn was_refused(
+        &mut self,
+        index: usize,
+        rcode: Rcode,
+        from: Ipv4Addr,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let phase = self.names[index].phase;
+        let from_server = self.names[index].asks_server();
+        match rcode {
+            Rcode::ServerFailure | Rcode::FormatError | Rcode::Unsupported if from_server => {
+                self.server_failed(index, now, out);
+            }
+            Rcode::NameError if matches!(phase, NamePhase::Refresh | NamePhase::Probe) => {
+                self.plan_claim(index, now);
+            }
+            _ => {
+                if from_server {
+                    self.choice.down_until = SimTime::ZERO;
+                }
+                self.lose_name(index, EVENT_DUPLICATE, from, out);
+            }
+        }
+    }
+
+    /// The name is in conflict from now on: not used, not defended, not tried again by itself.
+    pub(super) fn lose_name(
+        &mut self,
+        index: usize,
+        event: u16,
+        from: Ipv4Addr,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let held = &mut self.names[index];
+        held.phase = NamePhase::Idle;
+        held.timer = SimTime::MAX;
+        held.ttl = TTL_FOREVER;
+        let name = held.name;
+        self.set_state(index, NameState::Conflict, out);
+        out.push(NbtOutput::Event { id: event, name, from });
+        self.tell_refused(index, from, out);
+        self.set_refresh_timers();
+    }
+
+    /// A server asked for patience: the retry timer stops, nothing is sent again before its end
+    /// (RFC 1001 15.1.5.2).
+    pub(super) fn wack_wait(&self, seconds: u32) -> SimDuration {
+        let asked = SimDuration::from_secs(u64::from(seconds));
+        asked.max(self.config.profile.server_timeout).min(self.config.profile.wack_max)
+    }
+}
+
+/// A release asks for no time to live.
+pub(super) fn release(claim: &Claim<'_>, buffer: &mut Vec<u8>) {
+    compose::release(&Claim { ttl: 0, ..*claim }, buffer);
+}

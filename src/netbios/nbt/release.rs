@@ -1,0 +1,136 @@
+//! Giving names up (RFC 1001 15.4, MS-NBTE 3.1.7, Q140419).
+//!
+//! Silence counts as success. H nodes turn to the subnet only when the server refused or kept silent.
+
+use super::client::NbtClient;
+use super::name_table::{AfterRelease, NamePhase};
+use super::register::release;
+use super::types::{NameState, NbtOutput, Registrar};
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::name_service::NodeType;
+
+impl NbtClient {
+    /// Begins the release of a name. A name nobody may know of goes at once.
+    pub(super) fn begin_release(
+        &mut self,
+        index: usize,
+        after: AfterRelease,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let held = &mut self.names[index];
+        held.after_release = after;
+        if held.is_leaving() {
+            return;
+        }
+        held.claim_again = false;
+        held.failed = false;
+        held.address = 0;
+        let known =
+            held.is_held() || held.phase == NamePhase::Claim || held.is_claimed_by_broadcast();
+        if known && held.state != NameState::Conflict {
+            self.restart_release(index, now, out);
+        } else {
+            self.released(index, now, out);
+        }
+    }
+
+    /// Begins a release by the procedure of the node type, from the start.
+    pub(super) fn restart_release(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let can_ask = self.can_ask(now) && self.claims_as(index) != NodeType::B;
+        // `nbtstat -RR` releases at every server, beginning with the configured primary (Q247559).
+        let server = match self.names[index].after_release {
+            AfterRelease::Remove => self.choice.current,
+            AfterRelease::ClaimAgain => 0,
+        };
+        match self.releases_as(index) {
+            NodeType::P | NodeType::H if can_ask => {
+                self.ask_server(index, NamePhase::Release, server, now, out);
+            }
+            NodeType::P => self.released(index, now, out),
+            NodeType::M if can_ask => {
+                // Both ways: one demand on the subnet, then the request at the server.
+                let adapter = self.names[index].adapter;
+                self.broadcast(adapter, out, |from, to| {
+                    release(&self.claim_of(index, from, true), to)
+                });
+                self.ask_server(index, NamePhase::Release, server, now, out);
+            }
+            NodeType::B | NodeType::M | NodeType::H => {
+                self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
+            }
+        }
+    }
+
+    /// By which procedure a name is released now.
+    fn releases_as(&self, index: usize) -> NodeType {
+        let tells_subnet = self.is_running() || self.config.profile.broadcasts_at_shutdown;
+        if tells_subnet { self.claims_as(index) } else { NodeType::P }
+    }
+
+    /// The server took a release (`accepted`), or refused it or kept silent.
+    pub(super) fn release_answered(
+        &mut self,
+        index: usize,
+        accepted: bool,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let (count, more) = (self.server_count(), self.addresses_of(index).1.len());
+        let skips_others = self.config.profile.releases_first_adapter && !self.is_running();
+        let held = &mut self.names[index];
+        if !skips_others && usize::from(held.address) < more {
+            held.address += 1;
+            self.turn_to(index, self.names[index].server, now, out);
+        } else if held.after_release == AfterRelease::ClaimAgain && held.turns + 1 < count {
+            held.turns += 1;
+            held.address = 0;
+            self.turn_to(index, (self.names[index].server + 1) % count, now, out);
+        } else if !accepted
+            && held.after_release == AfterRelease::Remove
+            && self.releases_as(index) == NodeType::H
+        {
+            self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
+        } else {
+            self.released(index, now, out);
+        }
+    }
+
+    /// The name is given up: it goes, or is claimed again.
+    pub(super) fn released(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        match self.names[index].after_release {
+            AfterRelease::Remove => {
+                self.set_state(index, NameState::Released, out);
+                self.names.remove(index);
+                self.set_refresh_timers();
+            }
+            AfterRelease::ClaimAgain => {
+                self.names[index].after_release = AfterRelease::Remove;
+                self.set_state(index, NameState::Registering, out);
+                self.plan_claim(index, now);
+            }
+        }
+    }
+
+    /// Tells the servers, once and without waiting, that the address in use will not answer for its
+    /// names any more.
+    pub(super) fn release_old_address(&mut self, out: &mut Outbox<NbtOutput>) {
+        for index in 0..self.names.len() {
+            let held = &self.names[index];
+            let NameState::Registered { by: Registrar::Wins(server) } = held.state else {
+                continue;
+            };
+            if held.is_leaving() {
+                continue;
+            }
+            self.names[index].id = self.new_id();
+            let claim = self.claim_of(index, self.address, false);
+            self.send(server, out, |buffer| release(&claim, buffer));
+        }
+    }
+}

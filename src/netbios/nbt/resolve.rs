@@ -1,0 +1,357 @@
+//! Looking names up: local names, cache, servers and subnet in the order of the node type, then LMHOSTS
+//! (MS-NBTE 3.1.4.2, Q137780, Q222840).
+
+use super::cache::{ADDRESSES_MAX, CacheEntry};
+use super::client::NbtClient;
+use super::query::{Query, QueryOwner, QueryPhase};
+use super::servers::ServerStanding;
+use super::types::{Answered, NbtOutput, Resolution};
+use std::net::Ipv4Addr;
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::name_calls::{LookupPart, NameReply};
+use winstorm_wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord, compose};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Look-ups outstanding at most. Chosen: programs of one host wait for far fewer at a time.
+pub const QUERIES_MAX: usize = 256;
+
+impl NbtClient {
+    /// Begins a look-up, and ends it at once where no packet is needed.
+    pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let nobody = (Resolution::NotFound, Answered::Nobody);
+        let known = if self.is_running() { self.known(&query, now, out) } else { Some(nobody) };
+        let is_full = self.queries.len() >= QUERIES_MAX;
+        if let Some((resolution, source)) = known.or(is_full.then_some(nobody)) {
+            return self.answer(&query, resolution, source, now, out);
+        }
+        let leads = !self.queries.iter().any(|other| other.goes_with(&query));
+        if leads {
+            query.id = self.new_id();
+        }
+        self.queries.push(query);
+        if leads {
+            self.start_query(self.queries.len() - 1, now, out);
+        }
+    }
+
+    /// What the host knows by itself.
+    fn known(
+        &mut self,
+        Query { name, adapter, .. }: &Query,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) -> Option<(Resolution, Answered)> {
+        let own = |index: &usize| self.names[*index].is_held() && !self.names[*index].is_group();
+        if let Some(index) = self.find_on(name, *adapter).filter(own) {
+            let (first, more) = self.addresses_of(index);
+            return Some((found(first, more, false, out), Answered::Local));
+        }
+        if let Some(entry) = self.preloaded(*name) {
+            return Some((found(entry.first, &entry.more, entry.group, out), Answered::Lmhosts));
+        }
+        let entry = self.cache.get(name, now)?;
+        Some((found(entry.first, &entry.more, entry.group, out), Answered::Cache))
+    }
+
+    fn procedure_of(&self, index: usize) -> NodeType {
+        let query = &self.queries[index];
+        match query.part() {
+            LookupPart::All => self.resolves_as(&query.name),
+            LookupPart::Servers => NodeType::P,
+            LookupPart::Broadcast => NodeType::B,
+        }
+    }
+
+    /// Sends a query on its way from the beginning.
+    fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        match self.procedure_of(index) {
+            NodeType::B | NodeType::M => self.ask(index, None, now, out),
+            NodeType::P | NodeType::H => self.query_servers(index, now, out),
+        }
+    }
+
+    fn query_servers(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let pauses = self.queries[index].is_of_program() && self.choice.pauses(now);
+        if self.can_ask(now) && !pauses {
+            self.queries[index].turns = 0;
+            self.queries[index].asked = true;
+            self.ask(index, Some(self.choice.current), now, out);
+        } else {
+            self.servers_are_through(index, now, out);
+        }
+    }
+
+    /// Begins a request at a server, or else on the subnet.
+    fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let id = self.new_id();
+        let query = &mut self.queries[index];
+        query.phase = server.map_or(QueryPhase::Broadcast, |_| QueryPhase::Ask);
+        query.id = id;
+        query.server = server.unwrap_or(query.server);
+        query.tries = 0;
+        self.send_query(index, now, out);
+    }
+
+    fn send_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let (query, config) = (&mut self.queries[index], &self.config);
+        let to_all = query.phase == QueryPhase::Broadcast;
+        query.tries += 1;
+        query.timer = now + query.patience().wait_after(query.tries, &config.profile);
+        let Query { id, name, server, adapter, .. } = *query;
+        let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
+        match to_all {
+            true => self.broadcast(adapter, out, |_, buffer| write(buffer)),
+            false => self.send(self.server_list()[usize::from(server)], out, write),
+        }
+    }
+
+    /// The wait of a query ended.
+    pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let query = &self.queries[index];
+        let tries = query.patience().tries(&self.config.profile);
+        let asks_one = self.config.profile.daemon.is_some() && !query.is_of_program();
+        let asks_next = self.procedure_of(index) == NodeType::M;
+        match query.phase {
+            QueryPhase::Wait => self.query_next(index, now, out),
+            QueryPhase::Follow => self.queries[index].timer = SimTime::MAX,
+            QueryPhase::File => {
+                self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out)
+            }
+            _ if query.tries < tries => self.send_query(index, now, out),
+            QueryPhase::Ask if asks_one => self.servers_are_through(index, now, out),
+            QueryPhase::Ask => self.query_unanswered(index, now, out),
+            QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
+            QueryPhase::Broadcast => self.not_found(index, now, out),
+        }
+    }
+
+    /// A server stayed silent through all tries.
+    fn query_unanswered(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let count = self.server_count();
+        let query = &mut self.queries[index];
+        if query.server == self.choice.current {
+            query.current_failed = true;
+            if self.choice.current != 0 && count > 1 {
+                // Q247559: the server in use stops answering queries, so the roles go back at once.
+                let down_until = self.choice.down_until;
+                self.use_server(0, now, out);
+                self.choice.down_until = down_until;
+            }
+        }
+        self.query_next(index, now, out);
+    }
+
+    /// Goes on to the next server, or past the servers.
+    fn query_next(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let count = self.server_count();
+        let query = &mut self.queries[index];
+        if query.turns + 1 < count {
+            query.turns += 1;
+            let next = (query.server + 1) % count;
+            self.ask(index, Some(next), now, out);
+            return;
+        }
+        if !query.heard {
+            self.choice.all_silent(now, self.config.profile.wins_down);
+        }
+        self.servers_are_through(index, now, out);
+    }
+
+    fn servers_are_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if self.procedure_of(index) == NodeType::H {
+            self.ask(index, None, now, out);
+        } else {
+            self.not_found(index, now, out);
+        }
+    }
+
+    fn not_found(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        if !self.queries[index].is_for_servers() && self.consult_file(index, now, out) {
+            return;
+        }
+        let query = &self.queries[index];
+        let source = match query.phase {
+            QueryPhase::Broadcast => Answered::Broadcast,
+            _ if query.asked => Answered::Wins(self.server_list()[usize::from(query.server)]),
+            _ => Answered::Nobody,
+        };
+        self.finish(index, Resolution::NotFound, source, now, out);
+    }
+
+    /// Ends a query with an answer, which is kept.
+    pub(super) fn finish_with(
+        &mut self,
+        index: usize,
+        entry: CacheEntry,
+        source: Answered,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let resolution = found(entry.first, &entry.more, entry.group, out);
+        self.remember(entry, now);
+        self.finish(index, resolution, source, now, out);
+    }
+
+    /// Ends all queries for the name of this one.
+    pub(super) fn finish(
+        &mut self,
+        index: usize,
+        resolution: Resolution,
+        source: Answered,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let ended = self.queries[index];
+        while let Some(index) = self.queries.iter().position(|query| query.goes_with(&ended)) {
+            let query = self.queries.remove(index);
+            self.answer(&query, resolution, source, now, out);
+        }
+        if self.queries.is_empty() {
+            self.queries = Vec::new(); // a client at rest is small
+        }
+    }
+
+    /// Tells whoever waits for a look-up what it came to.
+    pub(super) fn answer(
+        &mut self,
+        query: &Query,
+        resolution: Resolution,
+        source: Answered,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Query { name, started, .. } = *query;
+        match query.asker {
+            QueryOwner::Program(request) => {
+                out.push(NbtOutput::Resolved { request, name, resolution, source, started })
+            }
+            QueryOwner::Service(request) => {
+                let mut addresses = Vec::from_iter(resolution.addresses(out));
+                let group = matches!(resolution, Resolution::Found { group: true, .. });
+                if !group {
+                    // Services take the first: of a multihomed host, a card on their own subnet (Q161425).
+                    addresses.sort_by_key(|&address| self.bits_apart(address));
+                }
+                let by_broadcast = match source {
+                    Answered::Cache => {
+                        self.cache.get(&name, now).is_some_and(|entry| entry.by_broadcast)
+                    }
+                    source => source == Answered::Broadcast,
+                };
+                out.push(
+                    NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
+                );
+            }
+            QueryOwner::Resolver(request, _) => {
+                let (addresses, way) =
+                    (resolution.addresses(out).collect(), source.way(resolution));
+                out.push(NameReply::LookedUp { request, addresses, way }.into());
+            }
+            QueryOwner::Proxy => {}
+            QueryOwner::DomainList(request) => {
+                let masters = Vec::from_iter(resolution.addresses(out));
+                self.ask_domain_masters(request, &masters, now, out);
+            }
+        }
+    }
+
+    /// Puts an answer into the cache, unless the next one may well be another: masters change at every
+    /// election.
+    pub(super) fn remember(&mut self, entry: CacheEntry, now: SimTime) {
+        let name = entry.name;
+        if name.suffix() != Suffix::LOCAL_MASTER && name != NetbiosName::ALL_DOMAIN_MASTERS {
+            let profile = &self.config.profile;
+            let entry = CacheEntry { expires: now + profile.cache_life, ..entry };
+            self.cache.put(entry, profile.cache_capacity, now);
+        }
+    }
+
+    /// The servers have changed: queries begin again.
+    pub(super) fn restart_queries(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        // By name, because a query that nobody can be asked about ends at once and takes others along.
+        let leads = self.queries.iter().filter(|query| query.phase != QueryPhase::Follow);
+        for lead in Vec::from_iter(leads.copied()) {
+            let Some(index) = self.queries.iter().position(|query| query.goes_with(&lead)) else {
+                continue;
+            };
+            let query = &mut self.queries[index];
+            (query.current_failed, query.heard, query.asked) = (false, false, false);
+            self.start_query(index, now, out);
+        }
+    }
+
+    /// A query's server said yes, or in a broadcast some host did.
+    pub(super) fn query_positive(
+        &mut self,
+        index: usize,
+        record: &ResourceRecord<'_>,
+        from: Ipv4Addr,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let by_server = self.queries[index].phase == QueryPhase::Ask;
+        let name = self.queries[index].name;
+        let most =
+            if name == NetbiosName::ALL_DOMAIN_MASTERS { ENTRIES_MAX } else { ADDRESSES_MAX };
+        let mut entries = record.entries().take(most);
+        let Some(first) = entries.next() else {
+            return;
+        };
+        if by_server {
+            self.query_heard(index, now, out);
+        }
+        let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
+        let (group, first) = (first.flags.is_group(), first.address);
+        let entry =
+            CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
+        let source = if by_server { Answered::Wins(from) } else { Answered::Broadcast };
+        self.finish_with(index, entry, source, now, out);
+    }
+
+    /// A query's server said no.
+    pub(super) fn query_negative(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        self.query_heard(index, now, out);
+        let profile = &self.config.profile;
+        let more_than_one = self.server_count() > 1;
+        if !profile.asks_next_on_negative {
+            self.servers_are_through(index, now, out);
+        } else if !profile.negative_wait.is_zero() && more_than_one {
+            let wait = profile.negative_wait;
+            let query = &mut self.queries[index];
+            query.phase = QueryPhase::Wait;
+            query.timer = now + wait;
+        } else {
+            self.query_next(index, now, out);
+        }
+    }
+
+    /// A server answered a query. It becomes the server in use if that one was silent.
+    fn query_heard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let query = &mut self.queries[index];
+        query.heard = true;
+        let (failed, server) = (std::mem::take(&mut query.current_failed), query.server);
+        self.choice.down_until = SimTime::ZERO;
+        if failed
+            && server != self.choice.current
+            && self.choice.standing == ServerStanding::Primary
+        {
+            self.use_server(server, now, out);
+        }
+    }
+}
+
+fn found(
+    first: Ipv4Addr,
+    more: &[Ipv4Addr],
+    group: bool,
+    out: &mut Outbox<NbtOutput>,
+) -> Resolution {
+    let all = std::iter::once(&first).chain(more).take(ENTRIES_MAX);
+    let addresses = out.write(|buffer| all.for_each(|one| buffer.extend_from_slice(&one.octets())));
+    Resolution::Found { first, count: (1 + more.len()).min(ENTRIES_MAX) as u8, addresses, group }
+}

@@ -1,0 +1,141 @@
+//! Asking other hosts for their names (RFC 1002 4.2.17), and the list of domain masters that is made so: the
+//! server says where they are, and each of them who it is (Q120151).
+
+use super::client::NbtClient;
+use super::errands::{StatusPurpose, StatusRequest};
+use super::patience::Patience;
+use super::resolve::QUERIES_MAX;
+use super::types::NbtOutput;
+use std::net::Ipv4Addr;
+use winstorm_base::{Outbox, SimTime};
+use winstorm_wire::name_calls::{FoundDomainMaster, NameReply};
+use winstorm_wire::name_service::{NamePacket, NodeStatusName, TYPE_NBSTAT, compose};
+use winstorm_wire::{NetbiosName, Suffix};
+
+impl NbtClient {
+    /// Makes a request due at once; false if the client is not running or full.
+    pub(super) fn ask_status(
+        &mut self,
+        purpose: StatusPurpose,
+        name: NetbiosName,
+        address: Ipv4Addr,
+        now: SimTime,
+    ) -> bool {
+        let (id, runs) = (self.new_id(), self.is_running());
+        let statuses = &mut self.errands.get_or_insert_default().statuses;
+        let fits = runs && statuses.len() < QUERIES_MAX;
+        if fits {
+            statuses.push(StatusRequest { purpose, name, address, id, tries: 0, timer: now });
+        }
+        fits
+    }
+
+    /// Asks each of these hosts which domain it is the master of.
+    pub(super) fn ask_domain_masters(
+        &mut self,
+        request: u32,
+        masters: &[Ipv4Addr],
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        for &address in masters {
+            self.ask_status(StatusPurpose::DomainList(request), NetbiosName::ANY, address, now);
+        }
+        self.tell_list_if_whole(request, out);
+    }
+
+    /// A request is to be sent, or has been waited for long enough.
+    pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        let Some(errands) = &mut self.errands else { return };
+        let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
+        if status.tries >= Patience::ServiceQuery.tries(profile) {
+            return self.end_status(index, Vec::new(), now, out);
+        }
+        status.tries += 1;
+        status.timer = now + Patience::ServiceQuery.wait_after(status.tries, profile);
+        let StatusRequest { id, name, address, .. } = *status;
+        if self.has_address(address) {
+            return self.end_status(index, self.status_names(), now, out);
+        }
+        self.send(address, out, |to| {
+            compose::node_status_request(id, &name, &self.config.scope, false, to)
+        });
+    }
+
+    /// Gives an answer to the request it belongs to; false if there is none. A multihomed host may answer
+    /// from another address than it was asked at.
+    pub(super) fn receive_status(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) -> bool {
+        let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
+        let index =
+            self.errands.as_ref().and_then(|errands| errands.statuses.iter().position(is_it));
+        let record = packet.answer.as_ref().filter(|record| record.rr_type == TYPE_NBSTAT);
+        let Some((index, table)) = index.zip(record.and_then(|record| record.node_status())) else {
+            return false;
+        };
+        self.end_status(index, table.names().collect(), now, out);
+        true
+    }
+
+    /// Nothing is waited for any more.
+    pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+        while self.errands.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
+            self.end_status(0, Vec::new(), now, out);
+        }
+    }
+
+    fn end_status(
+        &mut self,
+        index: usize,
+        names: Vec<NodeStatusName>,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let Some(errands) = &mut self.errands else { return };
+        let StatusRequest { purpose, name, address, .. } = errands.statuses.remove(index);
+        let request = match purpose {
+            StatusPurpose::Call(request) => {
+                return out.push(NameReply::NodeStatus { request, address, names }.into());
+            }
+            StatusPurpose::File(mut reading) => {
+                reading.tried.push((
+                    (name, address),
+                    self.has_address(address) || names.iter().any(|own| own.name == name),
+                ));
+                return self.read_on(reading, now, out);
+            }
+            StatusPurpose::DomainList(request) => request,
+        };
+        let unique = |suffix| {
+            let held = names.iter().filter(|own| !own.flags.is_group() && !own.flags.is_conflict());
+            held.map(|own| own.name).find(|name| name.suffix() == suffix)
+        };
+        if let Some((domain, computer)) =
+            unique(Suffix::DOMAIN_MASTER).zip(unique(Suffix::WORKSTATION))
+        {
+            errands.masters.push((request, FoundDomainMaster { domain, computer, address }));
+        }
+        self.tell_list_if_whole(request, out);
+    }
+
+    fn tell_list_if_whole(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
+        let errands = self.errands.get_or_insert_default();
+        if errands
+            .statuses
+            .iter()
+            .any(|status| status.purpose == StatusPurpose::DomainList(request))
+        {
+            return;
+        }
+        let found = errands.masters.extract_if(.., |(list, _)| *list == request);
+        let mut masters = Vec::from_iter(found.map(|(_, master)| master));
+        masters.sort_unstable();
+        masters.dedup_by_key(|master| master.domain);
+        out.push(NameReply::DomainMasters { request, masters }.into());
+    }
+}

@@ -1,0 +1,108 @@
+//! The rules of failover, version by version.
+
+use super::*;
+use winstorm_wire::name_calls::NameCall;
+
+/// Version; servers used; whether a "no" sends a query on; minutes until it is back at a primary that was
+/// away at its start, if it goes back by itself.
+const VERSIONS: [(&str, usize, bool, Option<u64>); 10] = [
+    ("wfw", 2, true, None),
+    ("w95", 2, true, None),
+    ("w98", 12, true, None),
+    ("nt35", 2, false, None),
+    ("nt351", 2, true, Some(10)),
+    ("nt40-sp2", 2, false, Some(10)),
+    ("nt40", 2, true, Some(10)),
+    ("w2k", 12, true, Some(3 * 24 * 60)),
+    ("xp", 12, true, Some(3 * 24 * 60)),
+    ("w2k3", 12, true, Some(3 * 24 * 60)),
+];
+
+fn with_thirteen(version: &str, does: Does) -> Rig {
+    let servers = Vec::from_iter((1..=13).map(|n| (Ipv4Addr::new(10, 0, 1, n), does)));
+    Rig::bare(NbtProfile::named(version).expect("a version"), NodeType::P, &servers)
+}
+
+#[test]
+fn a_query_goes_down_the_list_as_far_as_the_version_does() {
+    for (version, used, goes_on, _) in VERSIONS {
+        let mut silent = with_thirteen(version, Does::Nothing);
+        assert_eq!(silent.resolve(name("FILES")).0, 4500 * used as u64, "{version}");
+        let mut ignorant = with_thirteen(version, Does::Grants(DAYS_6));
+        ignorant.resolve(name("FILES"));
+        assert_eq!(ignorant.sent.len(), if goes_on { used } else { 1 }, "{version}");
+    }
+}
+
+#[test]
+fn a_claim_finds_the_last_server_and_the_way_back_is_that_of_the_version() {
+    for (version, used, _, back) in VERSIONS {
+        let mut rig = with_thirteen(version, Does::Nothing);
+        let (first, last) = (rig.servers[0].0, rig.servers[used - 1].0);
+        rig.set(last, Does::Grants(DAYS_6));
+        rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+        rig.run(at(60_000));
+        rig.set(first, Does::Grants(DAYS_6));
+        rig.run(at(4 * 86_400_000));
+        let (switches, found) = (rig.switches(), 4500 * (used as u64 - 1));
+        assert_eq!(switches[0], (found, last), "{version}");
+        assert_eq!(
+            switches.get(1).copied(),
+            back.map(|mins| (found + mins * 60_000, first)),
+            "{version}"
+        );
+    }
+}
+
+fn samba(does: [Does; 3]) -> Rig {
+    let servers = Vec::from_iter((1..=3).map(|n| Ipv4Addr::new(10, 0, 1, n)).zip(does));
+    Rig::bare(NbtProfile::samba(), NodeType::H, &servers)
+}
+
+/// The second of each request since the last look, and the number of its server.
+fn requests(rig: &mut Rig) -> Vec<(u64, u8)> {
+    let sent = rig.sent.drain(..);
+    sent.filter_map(|sent| Some((sent.at.nanos() / 1_000_000_000, sent.to?.octets()[3]))).collect()
+}
+
+#[test]
+fn samba_holds_its_name_without_servers_and_begins_at_the_first_every_twenty_minutes() {
+    let mut rig = samba([Does::Nothing; 3]);
+    rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
+    rig.run(at(4000));
+    assert!(rig.client.holds_on(&name("FILES"), None));
+    rig.run(at(1_200_000));
+    assert_eq!(
+        requests(&mut rig),
+        [(4, 1), (9, 1), (14, 1), (19, 1), (26, 2), (31, 2), (38, 3), (43, 3)]
+    );
+    rig.set(rig.servers[1].0, Does::Grants(DAYS_6));
+    rig.run(at(2_500_000));
+    assert_eq!(requests(&mut rig)[4..], [(1272, 2), (2472, 1), (2479, 2)]);
+}
+
+#[test]
+fn programs_of_samba_take_a_no_and_shun_a_silent_server_for_ten_minutes() {
+    let mut rig = samba([Does::Nothing, Does::Grants(DAYS_6), Does::Knows(OTHER)]);
+    for second in [0, 590, 610] {
+        rig.run(at(second * 1000));
+        assert_eq!(rig.resolve(name("FILES")).1, None);
+    }
+    assert_eq!(
+        requests(&mut rig),
+        [(0, 1), (1, 1), (2, 2), (590, 2), (610, 1), (611, 1), (612, 2)]
+    );
+}
+
+#[test]
+fn nmbd_asks_one_server_even_while_programs_ask_none() {
+    let mut rig = samba([Does::Nothing; 3]);
+    for asked in [6, 0] {
+        rig.resolve(name("FILES"));
+        assert_eq!(requests(&mut rig).len(), asked);
+    }
+    rig.run(at(100_000));
+    rig.input(NbtInput::Call(NameCall::Resolve { request: 1, name: name("CORP#1B"), adapter: 0 }));
+    rig.run(at(200_000));
+    assert_eq!(requests(&mut rig), [(100, 1), (105, 1), (110, 1), (115, 1)]);
+}

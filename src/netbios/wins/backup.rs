@@ -1,0 +1,77 @@
+//! When a backup is made (Q160471, Q191846, Q167806). The world copies the files.
+//!
+//! It needs a path and logging (Q155040); the next one counts from the end of the last, so that its time of
+//! day drifts as in Windows.
+
+use super::core::{Core, Ctx};
+use super::events::WinsEvent;
+use super::io::{BackupReason, WinsOutput};
+use winstorm_base::{Now, SimTime};
+
+/// The backups of a server.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Backups {
+    next: Option<SimTime>,
+    under_way: bool,
+}
+
+impl Backups {
+    /// The service starts: the first backup comes a whole period later.
+    pub(super) fn start(&mut self, core: &Core, now: Now) {
+        *self = Backups::default();
+        self.schedule(core, now);
+    }
+
+    /// The service stops, perhaps with a last backup.
+    pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
+        *self = Backups::default();
+        if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
+            match ctx.core.profile.logging {
+                true => ctx.out.push(WinsOutput::Backup(BackupReason::AtStop)),
+                false => ctx.core.log(WinsEvent::BackupFailed, ctx.out),
+            }
+        }
+    }
+
+    fn schedule(&mut self, core: &Core, now: Now) {
+        let settings = core.profile.backup.filter(|backup| !backup.every.is_zero());
+        self.next = settings.map(|backup| now.time + backup.every);
+    }
+
+    /// Begins a backup, unless one is under way or something it needs is missing.
+    pub(super) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
+        if self.under_way {
+            return;
+        }
+        if ctx.core.profile.backup.is_none() || !ctx.core.profile.logging {
+            ctx.core.log(WinsEvent::BackupFailed, ctx.out);
+            return self.schedule(ctx.core, ctx.now);
+        }
+        self.under_way = true;
+        self.next = None;
+        ctx.out.push(WinsOutput::Backup(reason));
+    }
+
+    /// The world has copied the files, or could not.
+    pub(super) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
+        if !std::mem::take(&mut self.under_way) {
+            return;
+        }
+        if !ok {
+            ctx.core.log(WinsEvent::BackupFailed, ctx.out);
+        }
+        self.schedule(ctx.core, ctx.now);
+    }
+
+    /// When the next one is due.
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+        self.next
+    }
+
+    /// Begins the one that is due.
+    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+        if self.next.is_some_and(|at| at <= ctx.now.time) {
+            self.begin(BackupReason::Periodic, ctx);
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! Challenges: asking the holder of a name whether it still holds it (RFC 1002 5.1.4.1, Q173519).
+//!
+//! Each stored address is asked in turn with unicast name queries until one answers. An answer, or
+//! silence from all, ends the challenge; the stored record is then read again, because it may have
+//! changed meanwhile. The same table keeps release demands, whose answer does not matter.
+//!
+//! Promised: at most `challenges_max` challenges at a time; a request already waiting is not taken
+//! twice. A replica's challenge that finds no room waits until there is some.
+
+use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
+use super::exchanges::{Cause, Exchange};
+use super::io::{About, Observation, WinsEvent, WinsOutput};
+use super::record::is_a_host;
+use super::reply::NameRequest;
+use super::server::WinsServer;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{Now, Outbox, SimDuration};
+use winstorm_wire::name_service::{
+    NamePacket, NbFlags, NodeType, Opcode, PORT, Rcode, TYPE_NB, compose,
+};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// Release demands under way; further ones are not sent, their effect is a courtesy.
+const DEMANDS_MAX: usize = 256;
+/// Tries of a release demand, half a second apart as observed on W2K3.
+const DEMAND_TRIES: u8 = 3;
+const DEMAND_INTERVAL: SimDuration = SimDuration::from_millis(500);
+/// Doublings of the challenge interval stop here, so that it cannot overflow.
+const DOUBLINGS_MAX: u32 = 16;
+
+impl WinsServer {
+    /// Tells the client to wait and begins to ask the holder; drops the request when too many
+    /// challenges are under way.
+    pub(super) fn challenge_for(
+        &mut self,
+        request: NameRequest,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        if self.challenges.len() >= self.core.profile.challenges_max {
+            return self.core.drop_request(&request, out);
+        }
+        let stored = self.core.names.get(&request.name, &request.scope);
+        let own = self.core.own;
+        let mut addresses: Vec<Ipv4Addr> = stored
+            .map(|stored| stored.live_members(own, now.wall).map(|m| m.address).collect())
+            .unwrap_or_default();
+        // Who asks nobody has nothing to wait for.
+        if addresses.iter().any(|&address| is_a_host(address)) {
+            self.core.answer_wack(&request, addresses.len(), out);
+        }
+        addresses.reverse();
+        let (name, scope) = (request.name, request.scope.clone());
+        self.begin(Cause::Request(request), name, scope, addresses, now, out);
+    }
+
+    /// Begins what replication asked for, as far as there is room.
+    pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+        if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
+            return;
+        }
+        let room = self.core.profile.challenges_max.saturating_sub(self.challenges.len());
+        let count = room.min(self.core.challenges_wanted.len());
+        let batch: Vec<ReplicaChallenge> = self.core.challenges_wanted.drain(..count).collect();
+        for wanted in batch {
+            let (name, scope) = (wanted.incoming.name, wanted.incoming.scope.clone());
+            let addresses = wanted.addresses.iter().rev().copied().collect();
+            self.begin(Cause::Replica(wanted), name, scope, addresses, now, out);
+        }
+        for demand in std::mem::take(&mut self.core.demands_wanted) {
+            if self.challenges.demands < DEMANDS_MAX {
+                let (name, address) = (demand.name, demand.address);
+                self.core.observe(Observation::ReleaseDemanded { name, address }, out);
+                let (scope, addresses) = (demand.scope.clone(), vec![address]);
+                self.begin(Cause::Demand(demand), name, scope, addresses, now, out);
+            }
+        }
+    }
+
+    fn begin(
+        &mut self,
+        cause: Cause,
+        name: NetbiosName,
+        scope: ScopeId,
+        mut addresses: Vec<Ipv4Addr>,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let frozen =
+            self.core.names.get(&name, &scope).map(|stored| (stored.owner, stored.version));
+        if !matches!(cause, Cause::Demand(_)) {
+            self.core.observe(Observation::ChallengeBegan { name }, out);
+        }
+        // Clients register 0.0.0.0, too. Nobody can answer there, and a machine that sends to it may well
+        // ask itself and defend the name for ever.
+        addresses.retain(|&address| is_a_host(address));
+        let empty = addresses.is_empty();
+        let exchange =
+            Exchange { cause, name, scope, frozen, addresses, tries: 0, deadline: now.time };
+        let id = self.challenges.insert(exchange);
+        if empty {
+            self.conclude(id, ChallengeOutcome::Free, now, out);
+        } else {
+            self.ask(id, now, out);
+        }
+    }
+
+    /// Sends the next query to the current address and sets the wait.
+    fn ask(&mut self, id: u16, now: Now, out: &mut Outbox<WinsOutput>) {
+        let profile = &self.core.profile;
+        let Some(exchange) = self.challenges.by_id.get_mut(&id) else { return };
+        let Some(&address) = exchange.addresses.last() else { return };
+        let (name, scope) = (&exchange.name, &exchange.scope);
+        let bytes = out.write(|buf| match &exchange.cause {
+            Cause::Demand(demand) => {
+                let nb_flags = NbFlags::new(demand.group, NodeType::B);
+                let claim =
+                    compose::Claim { id, name, scope, nb_flags, address, ttl: 0, broadcast: false };
+                compose::release(&claim, buf);
+            }
+            _ => compose::query(id, name, scope, false, buf),
+        });
+        let to = SocketAddrV4::new(address, PORT);
+        out.push(WinsOutput::Send { to, bytes, after_commit: false });
+        let doublings = u32::from(exchange.tries).min(DOUBLINGS_MAX);
+        let wait = match exchange.cause {
+            Cause::Demand(_) => DEMAND_INTERVAL,
+            _ if profile.challenge_doubles => profile.challenge_interval * (1 << doublings),
+            _ => profile.challenge_interval,
+        };
+        exchange.tries = exchange.tries.saturating_add(1);
+        self.challenges.by_deadline.remove(&(exchange.deadline, id));
+        exchange.deadline = now.time + wait;
+        self.challenges.by_deadline.insert((exchange.deadline, id));
+    }
+
+    /// Waits that have ended: the next try, the next address, or the verdict.
+    pub(super) fn challenge_deadlines(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+        while let Some(&(at, id)) = self.challenges.by_deadline.first()
+            && at <= now.time
+        {
+            let tries = self.core.profile.challenge_tries.max(1);
+            let exchange = self.challenges.by_id.get_mut(&id).expect("a deadline has its exchange");
+            let is_demand = matches!(exchange.cause, Cause::Demand(_));
+            let limit = if is_demand { DEMAND_TRIES } else { tries };
+            if exchange.tries >= limit {
+                exchange.addresses.pop();
+                exchange.tries = 0;
+            }
+            if exchange.addresses.is_empty() {
+                self.conclude(id, ChallengeOutcome::Free, now, out);
+            } else {
+                self.ask(id, now, out);
+            }
+        }
+    }
+
+    /// A response came in: perhaps the answer to a challenge or a release demand.
+    pub(super) fn response(
+        &mut self,
+        packet: &NamePacket<'_>,
+        from: SocketAddrV4,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let id = packet.id;
+        let opcode = packet.flags.opcode();
+        let Some(exchange) = self.challenges.by_id.get(&id) else {
+            return self.stray_answer(packet, from, out);
+        };
+        if matches!(exchange.cause, Cause::Demand(_)) {
+            if opcode == Opcode::Release {
+                self.challenges.remove(id);
+            }
+            return;
+        }
+        // Name and opcode must match the transaction; the source may be another adapter's.
+        let answer = packet.answer.as_ref();
+        let named = answer.and_then(|answer| answer.name.as_ref());
+        let matches = named == Some(&(exchange.name, exchange.scope.clone()));
+        if opcode != Opcode::Query || !matches {
+            return self.stray_answer(packet, from, out);
+        }
+        let outcome = match (packet.flags.rcode(), answer) {
+            (Rcode::Ok, Some(answer)) if answer.rr_type == TYPE_NB && answer.rdata.len() >= 6 => {
+                let addresses = answer.entries().map(|entry| entry.address).collect();
+                ChallengeOutcome::Held { by: *from.ip(), addresses }
+            }
+            (Rcode::Ok, _) => return self.stray_answer(packet, from, out),
+            _ => ChallengeOutcome::Free,
+        };
+        self.conclude(id, outcome, now, out);
+    }
+
+    /// An answer that matches nothing is logged and falls.
+    fn stray_answer(
+        &self,
+        packet: &NamePacket<'_>,
+        from: SocketAddrV4,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let about = About { name: packet.name().map(|(&name, _)| name), peer: Some(*from.ip()) };
+        self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
+    }
+
+    /// Ends a challenge: the record is read again, then the outcome goes to whoever asked.
+    fn conclude(
+        &mut self,
+        id: u16,
+        outcome: ChallengeOutcome,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let Some(exchange) = self.challenges.remove(id) else { return };
+        let Exchange { cause, name, scope, frozen, .. } = exchange;
+        if matches!(cause, Cause::Demand(_)) {
+            return;
+        }
+        let held = matches!(outcome, ChallengeOutcome::Held { .. });
+        self.core.observe(Observation::ChallengeEnded { name, held }, out);
+        let current = self.core.names.get(&name, &scope).map(|now| (now.owner, now.version));
+        let outcome = if current == frozen { outcome } else { ChallengeOutcome::Changed };
+        match cause {
+            Cause::Request(request) => self.core.challenge_answered(&request, outcome, now, out),
+            Cause::Replica(challenge) => {
+                let ctx = &mut Ctx { core: &mut self.core, now, out };
+                self.replication.challenge_ended(challenge, outcome, ctx);
+            }
+            Cause::Demand(_) => {}
+        }
+    }
+}

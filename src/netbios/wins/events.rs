@@ -1,0 +1,167 @@
+//! The event log: what WINS writes there, and under which number in which version.
+//!
+//! Numbers were given anew between 3.5 and 3.51, and some mean several things (4137, 4141, 4142, 4288, 4294).
+
+use super::profile::WinsVersion;
+
+/// One line an event: its number in 3.5 and later (`_` where none is public), its name, `never` if it is
+/// about a part that the server here does not have, and what it says.
+macro_rules! events {
+    (@number _) => { None };
+    (@number $number:literal) => { Some($number) };
+    (@written) => { true };
+    (@written never) => { false };
+    ($($(#[$more:meta])* ($old:tt, $new:tt) $name:ident $($never:ident)? : $words:literal;)*) => {
+        /// Entries of the event log whose numbers are public (Q123168-Q123171, RAIW 3.1.4).
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+        pub enum WinsEvent {
+            $(#[doc = concat!("Says: ", $words, ".")] $(#[$more])* $name,)*
+        }
+
+        impl WinsEvent {
+            /// Every entry there is.
+            pub const ALL: [WinsEvent; [$($words),*].len()] = [$(WinsEvent::$name),*];
+
+            /// Whether the server here ever writes it.
+            pub const fn is_modelled(self) -> bool {
+                match self { $(Self::$name => events!(@written $($never)?),)* }
+            }
+
+            /// The event's numbers: in 3.5, and in later versions, where they are public.
+            pub const fn numbers(self) -> (Option<u16>, Option<u16>) {
+                match self { $(Self::$name => (events!(@number $old), events!(@number $new)),)* }
+            }
+
+            /// What it says, in a sentence without its end.
+            pub const fn words(self) -> &'static str {
+                match self { $(Self::$name => $words,)* }
+            }
+        }
+    };
+}
+
+events! {
+    (4102, 4102) ConnectionAborted: "a remote WINS ended the connection: this server may be no partner there";
+    (4114, 4119) MalformedPacket: "a malformed name packet came";
+    (4116, 4121) NoRecordsInRange: "a pull brought no records for the range it asked for";
+    (4117, _) ListFull: "the list of a group is full";
+    (4118, _) MultihomedListFull: "the address list of a multihomed name is full";
+    (4119, 4124) NotificationRefused: "a notification from a server that is no partner was refused";
+    (4120, 4125) NotificationAccepted: "a notification of a partner was accepted";
+    (4121, 4126) PullRefused: "a pull request from a server that is no partner was refused";
+    (4129, 4134) AskedToRaise: "the owner of a record was asked to raise its version";
+    (4130, 4135) WasAskedToRaise never: "a partner asked for a higher version of a record";
+    (4131, _) RaiseNotFound never: "the record whose version should be raised is not here";
+    (4132, 4137) SameVersionOtherName: "two names stand under one version of one owner";
+    (4134, 4139) ConfigurationChanged: "the configuration was changed";
+    (4137, 4150) ExtinctionIntervalAdjusted: "the extinction interval was adjusted";
+    (4138, 4151) ExtinctionTimeoutAdjusted: "the extinction timeout was adjusted";
+    (4141, _) TooManyAddresses: "a registration named more than 25 addresses";
+    (4144, _) NotificationSkipped: "a partner was not notified: it failed too often just now";
+    (_, 4141) RecordsPulled: "records were pulled from a partner";
+    (_, 4142) ConsistencyChecked: "a consistency check has ended";
+    (4140, 4153) NotVerified: "a replica could not be verified with its owner";
+    (4142, 4155) StaticClash: "a replica clashes with a static record";
+    /// 4137 in 3.51 (Q149318).
+    (_, 4143) OwnScavenged: "own records were scavenged";
+    (_, 4144) TombstonesScavenged: "tombstones of other owners were scavenged";
+    /// By `ReplicationType`.
+    (_, 4161) PartialReplication: "only part of the records is pulled from a partner";
+    (_, 4162) PartialReplicationPush never: "only part of the records is sent to a partner";
+    (_, 4163) CheckMaximumAdjusted: "the maximum of a consistency check was raised to its least";
+    (_, 4164) TombstonesForced: "tombstones of other owners were deleted by force";
+    (4145, 4165) ShuttingDown: "the server stops";
+    /// `SpTime`.
+    (4162, 4183) BadStartTime: "a start time of replication cannot be read";
+    /// It lacks the bits that mark it as one.
+    (4196, _) NotWinsMessage: "a replication message is none of WINS";
+    (4197, _) PortTaken never: "the port is taken by another program";
+    (4203, 4224) DatabaseError: "the database failed";
+    (4206, 4227) RangeEmpty: "a partner asked for a range of versions of which nothing is here";
+    (4230, 4251) PullFailed: "a pull failed after all retries";
+    (4236, _) StrayChallengeAnswer: "an answer to a challenge matched nothing and was thrown away";
+    (4237, _) OwnerTableInconsistent never: "the table of owners does not agree with the records";
+    (4239, 4260) GroupReplicaFailed: "a replica of a group could not be stored";
+    /// A second entry of the kind before.
+    (4240, 4261) ListReplicaFailed never: "a replica with a list of addresses could not be stored";
+    (4241, 4262) UniqueReplicaFailed never: "a replica of a unique name could not be stored";
+    (4247, 4268) BadReplica: "a replica came in a state that no replica may have";
+    (4249, _) ReleaseTypeMismatch: "a release named a record of another type";
+    (4250, _) ReleaseAddressMismatch: "a release came from an address that the record does not have";
+    (4265, _) ConnectionLimit never: "as many connections are open as can be";
+    (4266, _) AcceptLimit never: "a partner's connection found no room";
+    (4267, 4288) OwnerRemoved: "an owner without records was forgotten";
+    (4268, 4289) NotOwnedHere never: "a record is not owned by this server";
+    (4273, 4294) NoPermission never: "somebody without permission tried to administer the server";
+    (4274, 4295) CounterRaised: "the version counter was raised above what partners know";
+    (4278, _) LmhostsNameSkipped: "a name of an LMHOSTS file was skipped";
+    (4279, _) LmhostsAddressSkipped: "an address of an LMHOSTS file was skipped";
+    /// Q156204.
+    (_, 4280) WrongOwnAddress: "the server cannot be reached at its own address";
+    /// Q155040.
+    (4281, 4288) BackupFailed: "a backup of the database failed";
+    (4285, _) MessageTooLong: "a message was too long and its connection was dropped";
+    /// 4294 in 3.51.
+    (4290, 4318) DatabaseDamaged never: "the database is missing or damaged";
+    (_, 4312) StopHangs never: "a part of the service did not stop in time";
+    (_, 4328) ScavengeStarted: "a scavenging pass began";
+    (_, 4329) ScavengeOwnProgress: "a scavenging pass has gone through some own records";
+    (_, 4330) ScavengeReplicaProgress: "a scavenging pass has gone through some replicas";
+    (_, 5001) RangeToScavenge: "the versions that a scavenging pass goes through are known";
+    (_, 5002) RangeScavenged: "a range of versions was scavenged";
+}
+
+impl WinsEvent {
+    /// The number this version logs it under, if that is public. 3.51 counts as later, except where an
+    /// article gives its number (Q149318, Q185815).
+    pub const fn number(self, version: WinsVersion) -> Option<u16> {
+        match (version, self) {
+            (WinsVersion::Nt35, _) => self.numbers().0,
+            (WinsVersion::Nt351, WinsEvent::OwnScavenged) => Some(4137),
+            (WinsVersion::Nt351, WinsEvent::DatabaseDamaged) => Some(4294),
+            _ => self.numbers().1,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The numbers as the articles and the administration protocol list them, typed apart from the code.
+    const LISTED: &str = "4102-4102 4114-4119 4116-4121 4117-none 4118-none 4119-4124 4120-4125 4121-4126 \
+        4129-4134 4130-4135 4131-none 4132-4137 4134-4139 4137-4150 4138-4151 4141-none 4144-none none-4141 \
+        none-4142 4140-4153 4142-4155 none-4143 none-4144 none-4161 none-4162 none-4163 none-4164 \
+        4145-4165 4162-4183 4196-none 4197-none 4203-4224 4206-4227 4230-4251 4236-none 4237-none \
+        4239-4260 4240-4261 4241-4262 4247-4268 4249-none 4250-none 4265-none 4266-none 4267-4288 \
+        4268-4289 4273-4294 4274-4295 4278-none 4279-none none-4280 4281-4288 4285-none 4290-4318 \
+        none-4312 none-4328 none-4329 none-4330 none-5001 none-5002";
+
+    // rule: event/*
+    #[test]
+    fn every_event_has_its_number_in_every_version() {
+        use WinsVersion::*;
+        let shown = |number: Option<u16>| number.map_or("none".to_string(), |n| n.to_string());
+        let listed: Vec<&str> = LISTED.split_whitespace().collect();
+        let ours: Vec<String> = WinsEvent::ALL
+            .iter()
+            .map(|event| format!("{}-{}", shown(event.number(Nt35)), shown(event.number(Nt40))))
+            .collect();
+        assert_eq!(ours, listed);
+        // Every rule about an event is one of them: 4281 and 4288 stand on two lines there.
+        let rules = include_str!("../../../tests/wins_rules.txt");
+        let ids = rules.lines().filter_map(|line| line.strip_prefix("event/"));
+        for id in ids.filter_map(|rest| rest.split(' ').next()) {
+            let apart = matches!(id, "none-4288" | "4281-none");
+            assert!(apart || listed.contains(&id), "event/{id} is not logged");
+        }
+        for event in WinsEvent::ALL {
+            for later in [W2k, W2k3] {
+                assert_eq!(event.number(later), event.number(Nt40), "{event:?}");
+            }
+        }
+        assert_eq!(WinsEvent::OwnScavenged.number(Nt351), Some(4137));
+        assert_eq!(WinsEvent::DatabaseDamaged.number(Nt351), Some(4294));
+        assert_eq!(WinsEvent::CounterRaised.number(Nt351), Some(4295));
+    }
+}

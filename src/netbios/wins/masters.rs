@@ -1,0 +1,47 @@
+//! The list of domains that a domain master browser reads by RPC: every active 1B name (Q120151).
+//!
+//! The server keeps the list for three minutes (RAIW 3.1.1), so a new domain may be missing that long.
+
+use super::core::Core;
+use super::record::RecordState;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::{Now, SimDuration, SimTime};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+/// How long a list is given out again (RAIW 3.1.1).
+const KEPT_FOR: SimDuration = SimDuration::from_mins(3);
+
+/// The list that was made last.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DomainMasters {
+    made: Option<SimTime>,
+    by_scope: BTreeMap<ScopeId, Vec<(NetbiosName, Ipv4Addr)>>,
+}
+
+impl DomainMasters {
+    /// Every active 1B name of a scope and the address of its holder, at most three minutes old.
+    pub(super) fn at(
+        &mut self,
+        core: &Core,
+        scope: &ScopeId,
+        now: Now,
+    ) -> &[(NetbiosName, Ipv4Addr)] {
+        let fresh = self.made.is_some_and(|made| now.time.since(made) < KEPT_FOR);
+        if !fresh {
+            let own = core.own;
+            let held = core.names.iter().filter(|record| {
+                record.name.suffix() == Suffix::DOMAIN_MASTER
+                    && record.kind.is_held()
+                    && record.effective_state(own, now.wall) == RecordState::Active
+            });
+            *self = DomainMasters { made: Some(now.time), by_scope: BTreeMap::new() };
+            for record in held {
+                let first = record.live_members(own, now.wall).next();
+                let list = self.by_scope.entry(record.scope.clone()).or_default();
+                list.extend(first.map(|member| (record.name, member.address)));
+            }
+        }
+        self.by_scope.get(scope).map_or(&[], Vec::as_slice)
+    }
+}

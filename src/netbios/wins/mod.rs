@@ -1,0 +1,76 @@
+//! The WINS server as one sans-IO machine: bytes and deadlines in, datagrams, streams, store operations
+//! and observations out.
+//!
+//! Specification: RFC 1001/1002 for the name service, MS-WINSRA for replication, Microsoft's Knowledge
+//! Base for versions, timers and bugs; a line that follows one of them names it. States of a record:
+//! active, released, tombstone ([`RecordState`]). Everything that differs between versions is a value in
+//! [`WinsProfile`].
+//!
+//! Promised: a version id is never used twice, also after a power cut; no record leaves before its
+//! interval; bad input is ignored or answered, never a panic. Not done: node status (a host answers it
+//! from its own table), administration by RPC.
+
+mod backup;
+mod burst;
+mod challenge;
+mod core;
+mod counters;
+mod events;
+mod exchanges;
+mod io;
+mod lmhosts;
+mod mapping;
+mod masters;
+mod members;
+mod names;
+mod operator;
+mod partners;
+mod planted;
+mod profile;
+mod query;
+mod record;
+mod record_bytes;
+mod registration;
+mod release;
+// Replication with partners: associations, pulls, push triggers and the conflict rules.
+#[cfg(feature = "model")]
+pub mod model;
+pub mod replication;
+mod reply;
+mod scavenge;
+mod server;
+mod statics;
+mod store;
+mod versions;
+
+pub use self::burst::{Admission, BurstGate};
+pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge};
+pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsMistake, LmhostsSkip};
+pub use counters::{ByKind, ByOutcome, Counters, LastTimes};
+pub use events::WinsEvent;
+pub use io::{
+    About, BackupReason, Observation, OperatorAction, PutRecord, RequestKind, StoreOp, StreamId,
+    WinsInput, WinsOutput,
+};
+pub use lmhosts::{LmhostsEntry, LmhostsRemark, lmhosts_remarks, parse_lmhosts};
+pub use mapping::{StaticError, StaticMapping, StaticType};
+pub use members::{MEMBERS_MAX, Members};
+pub use names::{NameTable, RecordPool};
+pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
+pub use planted::WinsMistake;
+pub use profile::{
+    BackupSettings, CommitMode, GroupMask, MulticastSettings, ProfileError, UPDATE_COUNT,
+    WinsProfile, WinsVersion,
+};
+pub use record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_a_host};
+pub use record_bytes::RecordBytesError;
+pub use server::{LoadedStore, WinsConfig, WinsServer};
+pub use statics::imported;
+pub use store::{
+    Backup, Committed, Salvaged, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
+    VERSION_JUMP, WinsStore, identify, is_database, restore, salvage,
+};
+pub use versions::VERSION_RESERVE;
+
+#[cfg(test)]
+mod tests;

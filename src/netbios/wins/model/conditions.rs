@@ -1,0 +1,339 @@
+//! What must hold of WINS servers and their databases.
+
+use super::RecordChanged;
+use super::explain::{describe_named, describe_servers};
+use super::measures::WinsMeasures;
+use super::news::{RecordLook, WinsNews};
+use super::now::{record_count, wins_at};
+use super::plan::WinsPlanExt;
+use super::reading::{wins_host, wins_hosts};
+use crate::nbt::model::reading::scope_of_name;
+use crate::nbt::model::targets::lookup_target;
+use crate::nbt::model::words::{ASKED_NAME, NAME_SCOPE, in_scope};
+use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::so_many;
+use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_scenario::document::{Table, Toml};
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::{
+    Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, table_word, word,
+};
+use winstorm_sim::{What, World};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// Those most used come first.
+pub static CONDITIONS: &[Word<Condition>] = &[
+    word(
+        key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
+        "Whoever is asked gives the same answer: replication has brought every change to every server.",
+        |build, entry| {
+            let servers = match entry.node.value {
+                Toml::Switch(_) => build.plan.wins_servers().collect(),
+                _ => wins_hosts(build, &entry.node),
+            };
+            if servers.len() < 2 {
+                let mistake = Mistake::new(entry.node.span, "it takes two WINS servers to agree");
+                build.out.add(mistake.based_on(Basis::Scenario));
+            }
+            let who = describe_servers(&build.words(), &servers);
+            let says = format!("the databases of {who} have the same active records");
+            let place = |server: &HostRef| build.plan.wins_servers().position(|s| s == *server);
+            let places: Vec<usize> = servers.iter().filter_map(place).collect();
+            let now = move |view: &View<'_>| {
+                Some(view.seen::<WinsMeasures>()?.convergence.agree(&places))
+            };
+            let about = hosts_of(&servers, &build.plan);
+            let condition = Condition::level(says, about, of_records, now, |_| None);
+            Some(Condition {
+                in_the_end: Some(Box::new(move |view| {
+                    let differs = difference(&servers, view);
+                    differs.unwrap_or_else(|| "at the end of the run they agree".to_string())
+                })),
+                ..condition
+            })
+        },
+    ),
+    table_word(
+        key("server_knows", Table(&SERVER_KNOWS), "Servers have such a record."),
+        "What WINS Manager shows for a name.",
+        server_knows,
+    ),
+    table_word(
+        key("server_lacks", Table(&SERVER_LACKS), "Servers would not answer for the name."),
+        "The name is gone, or was never there: a query is answered with \"no such name\".",
+        |build, table| {
+            let servers = table.get("server").map(|n| wins_hosts(build, n));
+            let name = table.get("name").and_then(|n| lookup_target(build, n))?.name;
+            let servers = servers?;
+            let (scope, in_scope) = scope_of_name(build, table);
+            let says = format!(
+                "{} would not answer for {name}{in_scope}",
+                describe_servers(&build.words(), &servers)
+            );
+            let lacks =
+                |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
+            Some(of_record(build, says, servers, (name, scope, false), lacks))
+        },
+    ),
+    table_word(
+        key("record_count", Table(&RECORD_COUNT), "How many records servers have."),
+        "The number at the bottom of WINS Manager's window.",
+        |build, table| {
+            let servers = table.get("server").map(|n| wins_hosts(build, n));
+            let owner = table.optional("owner", |node| Some(build.address_of(node)?.0));
+            let within = build.count_range(table, ["at_least", "at_most"], true);
+            let (servers, owner, state) = (servers?, owner?, table.value("state"));
+            let have = if servers.len() == 1 { "has" } else { "have" };
+            let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
+            let whose = owner
+                .map_or(String::new(), |o| format!(" of {}", describe_named(&build.words(), o)));
+            let (who, range) =
+                (describe_servers(&build.words(), &servers), amounts::count_range(&within));
+            let says = format!("{who} {have} {range}{adjective} records{whose}");
+            let count = move |server, view: &View<'_>| {
+                record_count(server, (owner, state), view.plan, view.world)
+            };
+            let what = if owner.is_none() && state.is_none() { "record" } else { "such record" };
+            Some(counted(build, says, servers, within, count, move |server, n| {
+                format!("{server} has {}", so_many(n, what))
+            }))
+        },
+    ),
+    table_word(
+        key("owner_known", Table(&OWNER_KNOWN), "The version up to which servers know an owner."),
+        "How far a server is behind another: the \"Highest ID\" in its list of owners.",
+        |build, table| {
+            let servers = table.get("server").map(|n| wins_hosts(build, n));
+            let owner = table.get("owner").and_then(|n| build.address_of(n)).map(|(a, _)| a);
+            let within = build.count_range(table, ["at_least", "at_most"], true);
+            let (servers, owner) = (servers?, owner?);
+            let know = if servers.len() == 1 { "knows" } else { "know" };
+            let (who, whom) =
+                (describe_servers(&build.words(), &servers), describe_named(&build.words(), owner));
+            let range = amounts::count_range(&within);
+            let says = format!("{who} {know} {whom} up to version {range}");
+            let known = move |server, view: &View<'_>| {
+                let core = wins_at(server, view.plan, view.world).map(|wins| wins.core());
+                core.map_or(0, |core| match core.own.address() == owner {
+                    true => core.own_maximum().0,
+                    false => core.names.maximum(Owner(owner)).0,
+                })
+            };
+            Some(counted(build, says, servers, within, known, |server, n| {
+                format!("{server} knows it up to version {n}")
+            }))
+        },
+    ),
+];
+
+const SERVERS: &[Kind] = &[Switch, Hosts];
+
+static SERVER_KNOWS: Spec = spec(
+    "a record to be known",
+    &[
+        must("server", Hosts, "WINS servers."),
+        ASKED_NAME,
+        NAME_SCOPE,
+        key("addresses", List(&HostOrAddress), "Exactly these addresses."),
+        key("owner", Ref("WINS server"), "The server that owns it."),
+        key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
+        key("version_max", Number(0, i64::MAX as u64), "The most its version may be."),
+        key("state", RecordState::KIND, "Default active."),
+        key("kind", StaticType::KIND, "Its kind."),
+        key("static", Switch, "Whether it is static."),
+    ],
+);
+static SERVER_LACKS: Spec = spec(
+    "a record to be unknown",
+    &[must("server", Hosts, "WINS servers."), ASKED_NAME, NAME_SCOPE],
+);
+static RECORD_COUNT: Spec = spec(
+    "a number of records",
+    &[
+        must("server", Hosts, "WINS servers, each of them."),
+        key("owner", HostOrAddress, "Only records of this owner."),
+        key("state", RecordState::KIND, "Only in this state."),
+        key("at_least", Number(0, 100_000_000), "Not fewer."),
+        key("at_most", Number(0, 100_000_000), "Not more."),
+    ],
+);
+static OWNER_KNOWN: Spec = spec(
+    "an owner to be known",
+    &[
+        must("server", Hosts, "WINS servers, each of them."),
+        must("owner", HostOrAddress, "The owner; 0 is the version of an unknown one."),
+        key("at_least", Number(0, i64::MAX as u64), "Not below this version."),
+        key("at_most", Number(0, i64::MAX as u64), "Not above."),
+    ],
+);
+
+fn of_records(what: &What) -> bool {
+    // The map of owners grows with records, and at the end of a pull that brought none.
+    what.news().is_some_and(|news| match news {
+        WinsNews::Record { .. } | WinsNews::Up | WinsNews::Down => true,
+        WinsNews::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
+        // Each change is told of its record too, and later.
+        WinsNews::Changed(_) | WinsNews::Committed => false,
+    })
+}
+
+fn of_name(name: NetbiosName) -> impl Fn(&What) -> bool + Send + Sync + 'static {
+    move |what| match what.news() {
+        Some(WinsNews::Record { name: changed, .. }) => *changed == name,
+        news => matches!(news, Some(WinsNews::Up | WinsNews::Down)),
+    }
+}
+
+/// The hosts that can run these servers: one that is clustered runs on any of its nodes.
+fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
+    let hosts = |server: &HostRef| match plan.wins_cluster(*server) {
+        Some(cluster) => cluster.hosts.clone(),
+        None => vec![*server],
+    };
+    servers.iter().flat_map(hosts).collect()
+}
+
+/// The record of a name must be so at each of these servers: one that is `put` in, or one that is gone.
+fn of_record(
+    build: &Build<'_>,
+    says: String,
+    servers: Vec<HostRef>,
+    (name, scope, put): (NetbiosName, ScopeId, bool),
+    fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
+) -> Condition {
+    let [sought, shown] = [(name, scope.clone()), (name, scope)];
+    let holds =
+        move |at, view: &View<'_>| fits(record_at(at, &sought, view.plan, view.world).as_deref());
+    let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
+    let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
+    let found = move |view: &View<'_>| {
+        Some(has(odd_one(&same, |server| fits(server, view))?, &shown, view.plan, view.world))
+    };
+    let about = hosts_of(&servers, &build.plan);
+    Condition::level(says, about, of_name(name), now, found).echoes(move |step| {
+        step.facts
+            .of::<RecordChanged>()
+            .any(|c| c.put == put && servers == [c.server] && c.name == name)
+    })
+}
+
+/// A number of each of these servers that must be within limits. A database that nobody has opened cannot be
+/// counted.
+fn counted(
+    build: &Build<'_>,
+    says: String,
+    servers: Vec<HostRef>,
+    within: CountRange,
+    count: impl Fn(HostRef, &View<'_>) -> u64 + Clone + Send + Sync + 'static,
+    found: impl Fn(String, u64) -> String + Send + Sync + 'static,
+) -> Condition {
+    let (about, all, same) = (hosts_of(&servers, &build.plan), servers.clone(), count.clone());
+    let now = move |view: &View<'_>| {
+        let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
+        all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
+    };
+    Condition::level(says, about, of_records, now, move |view| {
+        let server = odd_one(&servers, |server| within.holds(same(server, view)))?;
+        Some(found(view.plan.server_name(server), same(server, view)))
+    })
+}
+
+fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let servers = table.get("server").map(|n| wins_hosts(build, n));
+    let target = table.get("name").and_then(|n| lookup_target(build, n));
+    let addresses = table.get("addresses").map(|n| build.addresses_of(n.items()));
+    let owner = table.get("owner").and_then(|n| wins_host(build, n));
+    let version = build.count_range(table, ["version_min", "version_max"], false);
+    let (servers, name) = (servers?, target?.name);
+    // A domain name is an internet group in the database.
+    let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
+    let is_static = table.switch("static");
+    let (scope, in_scope) = scope_of_name(build, table);
+    let words = build.words();
+    let mut parts = vec![table.text("state").unwrap_or("active")];
+    parts.extend(is_static.map(|on| if on { "static" } else { "dynamic" }));
+    parts.extend(table.text("kind"));
+    let have = if servers.len() == 1 { "has" } else { "have" };
+    let who = describe_servers(&words, &servers);
+    let mut says = format!("{who} {have} {name}{in_scope} as {} record", parts.join(" "));
+    if let Some(list) = &addresses {
+        says.push_str(&format!(" with exactly {}", words.addresses(list)));
+    }
+    if let Some(owner) = owner {
+        says.push_str(&format!(", owned by {}", words.host(owner)));
+    }
+    if !version.is_open() {
+        says.push_str(&format!(", version {}", amounts::count_range(&version)));
+    }
+    let sorted = |mut addresses: Vec<Ipv4Addr>| {
+        addresses.sort();
+        addresses
+    };
+    let (addresses, owner) = (addresses.map(sorted), owner.map(|o| build.plan.server_address(o)));
+    let state = table.value("state").unwrap_or(RecordState::Active);
+    // What is not said may be anything, and addresses may be in any order.
+    let fits = move |record: &NameRecord| {
+        record.state == state
+            && addresses.as_ref().is_none_or(|all| *all == sorted(record.addresses().collect()))
+            && owner.is_none_or(|owner| record.owner.0 == owner)
+            && version.holds(record.version.0)
+            && kind.is_none_or(|kind| record.kind == kind)
+            && is_static.is_none_or(|is_static| record.is_static() == is_static)
+    };
+    Some(of_record(build, says, servers, (name, scope, true), move |record| {
+        record.is_some_and(&fits)
+    }))
+}
+
+fn record_at<'a>(
+    server: HostRef,
+    (name, scope): &(NetbiosName, ScopeId),
+    plan: &Plan,
+    world: &'a World,
+) -> Option<Cow<'a, NameRecord>> {
+    wins_at(server, plan, world)?.core().names.get(name, scope)
+}
+
+/// The first record, by name, that the first server and one of the others do not have alike.
+fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
+    // A released record counts as its partners still see it.
+    let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
+        let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
+        let look = |record: Cow<'_, NameRecord>| {
+            Some(((record.name, record.scope.clone()), RecordLook::of(Some(&record)).print()?))
+        };
+        names.into_iter().flatten().filter_map(look).collect()
+    };
+    let (&first, others) = servers.split_first()?;
+    let mine = looks(first);
+    others.iter().find_map(|&other| {
+        let theirs = looks(other);
+        let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
+        let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
+        let [a, b] = [first, other].map(|server| has(server, name, view.plan, view.world));
+        Some(format!("{}{} keeps them apart: {a}, {b}", name.0, in_scope(&name.1)))
+    })
+}
+
+/// How a server has a record: `wins-a has 10.1.0.5 (active, version 12 of wins-a)`.
+fn has(server: HostRef, name: &(NetbiosName, ScopeId), plan: &Plan, world: &World) -> String {
+    let own = plan.server_name(server);
+    if wins_at(server, plan, world).is_none() {
+        return format!("WINS does not run on {own}");
+    }
+    let Some(record) = record_at(server, name, plan, world) else {
+        return format!("{own} has no such record");
+    };
+    let NameRecord { state, version, owner, .. } = &*record;
+    let addresses: Vec<String> = record.addresses().map(|a: Ipv4Addr| a.to_string()).collect();
+    let owner = owner.address();
+    let owner = plan.server_at(owner).map_or(owner.to_string(), |s| plan.server_name(s));
+    let state = format!("{state:?}").to_lowercase();
+    let addresses = addresses.join(" ");
+    format!("{own} has {addresses} ({state}, version {} of {owner})", version.0)
+}

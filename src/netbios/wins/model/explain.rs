@@ -1,0 +1,101 @@
+//! WINS servers in words.
+
+use super::plan::{WinsPlan, WinsPlanExt};
+use crate::nbt::model::words::in_scope;
+use crate::wins::{PullPartner, PushPartner, StaticMapping};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, word_of};
+use winstorm_scenario::amounts::{clock, plural, time};
+use winstorm_scenario::{HostRef, Words, changes};
+
+/// A WINS server: its host, or the network name of a cluster's.
+pub fn describe_server(words: &Words<'_>, server: HostRef) -> String {
+    words.plan.server_name(server)
+}
+
+/// WINS servers.
+pub fn describe_servers(words: &Words<'_>, servers: &[HostRef]) -> String {
+    match servers.iter().any(|server| words.plan.wins_cluster(*server).is_some()) {
+        true => servers.iter().map(|s| describe_server(&words, *s)).collect::<Vec<_>>().join(", "),
+        false => words.hosts(servers),
+    }
+}
+
+/// The host that has an address, or the address.
+pub fn describe_named(words: &Words<'_>, address: Ipv4Addr) -> String {
+    let host = words.plan.hosts.iter().find(|host| host.address == address);
+    let name = host.map(|host| host.name.clone());
+    name.or_else(|| words.plan.server_at(address).map(|server| describe_server(&words, server)))
+        .unwrap_or_else(|| address.to_string())
+}
+
+pub fn describe_mapping(words: &Words<'_>, mapping: &StaticMapping) -> String {
+    let name = match mapping.exact {
+        true => mapping.name.to_string(),
+        false => mapping.name.text(),
+    };
+    let name = name + &in_scope(&mapping.scope);
+    let addresses = words.addresses(&mapping.addresses);
+    format!("{} {name} {addresses}", word_of(mapping.kind)).trim_end().to_string()
+}
+
+/// How a server is set up, line by line.
+pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    if wins.pull_from.is_empty() && wins.push_to.is_empty() {
+        lines.push("has no partners".to_string());
+    }
+    lines.extend(
+        wins.pull_from.iter().map(|pull| pulls(&pull.how, &describe_server(&words, pull.host))),
+    );
+    lines.extend(
+        wins.push_to.iter().map(|push| notifies(&push.how, &describe_server(&words, push.host))),
+    );
+    for mapping in &wins.statics {
+        lines.push(format!("static {}", describe_mapping(&words, mapping)));
+    }
+    if !wins.profile.persona_non_grata.is_empty() {
+        let owners: Vec<String> = wins
+            .profile
+            .persona_non_grata
+            .iter()
+            .map(|owner| describe_named(&words, *owner))
+            .collect();
+        lines.push(format!("never pulls records of {}", owners.join(", ")));
+    }
+    lines.extend(wins.static_files.iter().map(|file| format!("imports {}", file.path)));
+    if !wins.starts_after.is_zero() {
+        lines.push(format!("starts {} after its host", time(wins.starts_after)));
+    }
+    lines.extend(wins.has_file.then(|| "keeps its database in a redb file".into()));
+    lines.extend(changes("", &wins.changed));
+    lines
+}
+
+/// How it pulls from a partner.
+pub fn pulls(pull: &PullPartner, host: &str) -> String {
+    let mut text = format!("pulls from {host}");
+    match pull.interval {
+        Some(interval) => text.push_str(&format!(" every {}", time(interval))),
+        None => text.push_str(" when notified"),
+    }
+    if let Some(at) = pull.first_at {
+        text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
+    }
+    text.extend((!pull.at_start).then_some(", not at start"));
+    text.extend(pull.members_first.then_some(", its 1C members first"));
+    text
+}
+
+/// How it notifies a partner.
+pub fn notifies(push: &PushPartner, host: &str) -> String {
+    let mut text = format!("notifies {host}");
+    match push.update_count {
+        Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
+        None => text.push_str(" on demand"),
+    }
+    text.extend(push.at_start.then_some(", at start"));
+    text.extend(push.on_address_change.then_some(", when an address changes"));
+    text.extend(push.only_dynamic.then_some(", of dynamic records only"));
+    text
+}

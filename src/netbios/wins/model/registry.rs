@@ -1,0 +1,180 @@
+//! What registries say to WINS servers: it counts like the scenario's own keys, within the same limits, and
+//! gives way to them.
+
+use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
+use crate::nameserver::wins_keys::take_over;
+use crate::wins::{Partner, WinsConfig};
+use std::net::Ipv4Addr;
+use winstorm_registry::Value;
+use winstorm_registry::services::wins;
+use winstorm_registry::services::wins::{ConsistencyCheck, WinsParameters, WinsSettings};
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::{Build, Changed, HostRef, STAYS, SaidIn, Values, known_key, service_key};
+
+/// Keys of a scenario for which a WINS server's registry has a value: both set the same thing.
+const WINS_KEYS: [(&str, &str, &str); 28] = [
+    ("renewal_interval", wins::PARAMETERS, WinsParameters::REFRESH_INTERVAL),
+    ("extinction_interval", wins::PARAMETERS, WinsParameters::TOMBSTONE_INTERVAL),
+    ("extinction_timeout", wins::PARAMETERS, WinsParameters::TOMBSTONE_TIMEOUT),
+    ("verification_interval", wins::PARAMETERS, WinsParameters::VERIFY_INTERVAL),
+    ("backup_every", wins::PARAMETERS, WinsParameters::BACKUP_PATH),
+    ("backup_at_stop", wins::PARAMETERS, WinsParameters::BACKUP_ON_TERMINATION),
+    ("logging", wins::PARAMETERS, WinsParameters::LOGGING_ON),
+    ("detailed_events", wins::PARAMETERS, WinsParameters::LOG_DETAILED_EVENTS),
+    ("pause_until_replicated", wins::PARAMETERS, WinsParameters::INIT_TIME_PAUSE),
+    ("migrate_on", wins::PARAMETERS, WinsParameters::MIGRATE_ON),
+    ("multicast.interval", wins::PARAMETERS, WinsParameters::MULTICAST_INTERVAL),
+    ("multicast.ttl", wins::PARAMETERS, WinsParameters::MULTICAST_TTL),
+    ("use_found_partners", wins::PARAMETERS, WinsParameters::USE_SELF_FOUND_PARTNERS),
+    ("only_configured_partners", wins::PARAMETERS, WinsParameters::ONLY_CONFIGURED_PARTNERS),
+    ("burst_handling", wins::PARAMETERS, WinsParameters::BURST_HANDLING),
+    ("burst_queue_size", wins::PARAMETERS, WinsParameters::BURST_QUEUE_SIZE),
+    ("prepend_1b", wins::PARAMETERS, WinsParameters::PREPEND_1B_TO_1C),
+    ("randomize_1c", wins::PARAMETERS, WinsParameters::RANDOMIZE_1C_LIST),
+    ("challenge_tries", wins::PARAMETERS, WinsParameters::CHALLENGE_TRIES),
+    ("challenge_interval", wins::PARAMETERS, WinsParameters::CHALLENGE_INTERVAL),
+    ("version_start", wins::PARAMETERS, WinsParameters::VERSION_START),
+    ("persona_non_grata", wins::PARTNERS, wins::PartnerRules::PERSONA_NON_GRATA),
+    ("persona_grata", wins::PARTNERS, wins::PartnerRules::PERSONA_GRATA),
+    ("pull_retries", PULL, wins::PullRules::RETRIES),
+    ("consistency_check", CHECK, ConsistencyCheck::TIME_INTERVAL),
+    ("consistency_check_at", CHECK, ConsistencyCheck::START_TIME),
+    ("verify_records_max", CHECK, ConsistencyCheck::RECORDS_MAX),
+    ("verify_with_partners", CHECK, ConsistencyCheck::USE_PARTNERS),
+];
+const PULL: &str = r"System\CurrentControlSet\Services\Wins\Partners\Pull";
+const CHECK: &str = r"System\CurrentControlSet\Services\Wins\Parameters\ConsistencyCheck";
+const DATAFILES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Datafiles";
+
+/// Values of a WINS server's parameters that nothing here follows, and why.
+const WINS_IDLE: [(&str, &str); 6] = [
+    (WinsParameters::DB_FILE, "the database has a place of its own on the simulated disk"),
+    (WinsParameters::LOG_FILE_PATH, "the database has a place of its own on the simulated disk"),
+    (WinsParameters::STATIC_DATA_INIT, "name the files of static mappings under `lmhosts`"),
+    (WinsParameters::WORKER_THREADS, "the processor of a host is set with `cpu`"),
+    (WinsParameters::PRIORITY_CLASS_HIGH, "the processor of a host is set with `cpu`"),
+    (WinsParameters::PORT, "servers replicate on port 42"),
+];
+
+/// Sets up the WINS server `own` as the registry files of its host say: for one of a cluster, of the node
+/// that runs it.
+pub(super) fn wins_from_registry(
+    build: &mut Build<'_>,
+    own: HostRef,
+    host: HostRef,
+    plan: &mut WinsPlan,
+    table: &Table,
+) {
+    let said = build.service_values(host, wins::SERVICE);
+    let registry = &said.registry;
+    let root = service_key(wins::SERVICE);
+    if !registry.exists(&root) {
+        return;
+    }
+    let reading = WinsSettings::read(registry);
+    build.unusable(SaidIn::Host(host), &reading.mistakes);
+    wins_unread(build, &said);
+    if !reading.is.datafiles.is_empty() {
+        let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
+        let remark = build.at_value(SaidIn::Host(host), &known_key(DATAFILES), "", message);
+        build.out.remark(remark.hint("name them under `lmhosts`"));
+    }
+    let address = build.plan.server_address(own);
+    let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
+    take_over(&mut config, &reading.is);
+    for (key, at, name) in WINS_KEYS {
+        let Some(value) = registry.get(&known_key(at), name) else { continue };
+        if let Some(entry) = table.entries.iter().find(|entry| entry.key == key) {
+            let message = format!("`{key}` goes before `{name}` of the host's registry");
+            build.out.remark(Mistake::new(entry.key_span, message));
+        } else if let Some(number) = value.as_dword() {
+            plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });
+        }
+    }
+    plan.profile = config.profile;
+    registry_partners(build, [own, host], plan, &config.partners);
+}
+
+/// What a WINS server of this program does not follow.
+fn wins_unread(build: &mut Build<'_>, said: &Values<'_>) {
+    let (origin, registry, parameters) = (said.origin, &said.registry, known_key(wins::PARAMETERS));
+    build.unread(said, &wins::READS);
+    for (name, why) in WINS_IDLE {
+        let value = registry.get(&parameters, name);
+        let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
+        if value.is_some() && !usual {
+            let message = format!("`{name}` is not modelled: it is kept, and nothing follows it");
+            let remark = build.at_value(origin, &parameters, name, message).hint(why);
+            build.out.remark(remark);
+        }
+    }
+}
+
+fn registry_partners(
+    build: &mut Build<'_>,
+    [own, host]: [HostRef; 2],
+    plan: &mut WinsPlan,
+    partners: &[Partner],
+) {
+    for partner in partners {
+        let name = partner.address.to_string();
+        let below = |way| known_key(&format!("{}\\{way}\\{name}", wins::PARTNERS));
+        let (pull_key, push_key) = (below(wins::PULL), below(wins::PUSH));
+        let key = if partner.pull.is_some() { &pull_key } else { &push_key };
+        let Some(other) = build.plan.server_at(partner.address).filter(|&other| other != own)
+        else {
+            let message = format!("no other WINS server of the scenario has the address {name}");
+            let remark = build.at_value(SaidIn::Host(host), key, "", message);
+            build.out.remark(remark.hint("replication with this partner will fail"));
+            continue;
+        };
+        if let Some(count) = partner.push.as_ref().and_then(|push| push.update_count)
+            && count < plan.profile.update_count_min
+        {
+            let least = plan.profile.update_count_min;
+            let message = format!("`UpdateCount` is {count}, the least is {least}");
+            let mistake = build.at_value(SaidIn::Host(host), &push_key, "UpdateCount", message);
+            build.out.add(mistake.hint("Q135922, Q147356"));
+        }
+        if plan.pull_from.iter().all(|old| old.host != other) {
+            plan.pull_from.extend(partner.pull.clone().map(|how| PullPlan { host: other, how }));
+        }
+        if plan.push_to.iter().all(|old| old.host != other) {
+            plan.push_to.extend(partner.push.clone().map(|how| PushPlan { host: other, how }));
+        }
+    }
+}
+
+/// Where a limit of a WINS server's profile is broken by a value of the registry.
+pub(super) fn registry_limit(build: &Build<'_>, said: &Values<'_>, text: &str) -> Option<Mistake> {
+    let field = text.split(' ').next()?;
+    let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
+    let key = known_key(key);
+    // What a step writes may also put a value out of its limits that it leaves alone.
+    if let SaidIn::Host(_) = said.origin {
+        said.registry.get(&key, name)?;
+    }
+    let message = text.replacen(field, &format!("`{name}`"), 1);
+    Some(build.at_value(said.origin, &key, name, message))
+}
+
+/// Says what WINS makes of what a step writes into the registries of these hosts.
+pub fn check_server_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
+    let (origin, written) = (said.origin, &said.registry);
+    let server = hosts.iter().find_map(|&host| build.plan.wins_of(build.plan.server_on(host)?));
+    if let Some(profile) = server.map(|server| server.profile.clone()) {
+        let reading = WinsSettings::read(written);
+        build.unusable(origin, &reading.mistakes);
+        wins_unread(build, said);
+        let known = profile.validate().err().unwrap_or_default();
+        let address = Ipv4Addr::UNSPECIFIED;
+        let mut config = WinsConfig { address, profile, partners: Vec::new() };
+        take_over(&mut config, &reading.is);
+        let errors = config.profile.validate().err().unwrap_or_default();
+        for error in errors.iter().filter(|error| !known.contains(error)) {
+            let Some(remark) = registry_limit(build, said, &error.to_string()) else { continue };
+            build.out.remark(remark.hint(STAYS));
+        }
+    }
+}

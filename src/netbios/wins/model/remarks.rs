@@ -1,0 +1,189 @@
+//! What loads and runs, but is documented to hurt: each remark names the article that tells of it. And what
+//! servers are told without effect.
+
+use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
+use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::promised::Given;
+use crate::nbt::{NameUse, Role};
+use crate::wins::{MEMBERS_MAX, StaticType};
+use std::collections::{BTreeMap, BTreeSet};
+use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::{Build, HostRef};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// Remarks on the finished plan.
+pub fn remarks_on_servers(build: &mut Build<'_>) {
+    for (host, table) in build.unchanging_hosts() {
+        idle_at_server(build, host, table.inner("wins"));
+    }
+    members_beyond_the_list(build);
+    for (host, _) in build.first_hosts() {
+        let Some(wins) = build.plan.own_wins(host).cloned() else { continue };
+        harm_of_partners(build, host, &wins);
+        harm_of_statics(build, host, &wins);
+        harm_of_own_server(build, host);
+        several_adapters(build, host, &wins);
+    }
+}
+
+/// What a server is told of partners that it does not have.
+pub fn idle_at_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
+    let Some(wins) = build.plan.wins_of(host) else { return };
+    let all = !table.items("partners").is_empty();
+    // An entry with a value of its own does not need the one for all.
+    let lacks = |list: &str, key: &str| {
+        let mut entries = table.items(list).iter();
+        entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
+    };
+    let later = build.plan.facts::<NewPartners>().any(|(_, partners)| partners.0 == host);
+    let some = later
+        || !(wins.pull_from.is_empty() && wins.push_to.is_empty())
+        || !wins.profile.only_configured_partners;
+    let keys = [
+        ("pull_interval", all || lacks("pull_from", "interval"), "no pull partner goes by it"),
+        (
+            "push_after_changes",
+            all || lacks("push_to", "after_changes"),
+            "no push partner goes by it",
+        ),
+        ("pull_retries", some, "the server has no partners"),
+        ("persona_non_grata", some, "the server has no partners"),
+        ("persistent_associations", some, "the server has no partners"),
+    ];
+    let idle = keys.into_iter().filter(|(_, used, _)| !used);
+    idle.for_each(|(key, _, why)| build.no_effect(table, key, why));
+}
+
+fn remark_on(build: &mut Build<'_>, span: Span, message: String, hint: &str, article: &str) {
+    let source = format!("{article} tells what comes of it");
+    build.out.remark(Mistake::new(span, message).hint(hint).note(source));
+}
+
+/// The list of a group with suffix 1C holds 25 addresses, a domain's controllers or others; which members
+/// stand in it then differs between servers.
+fn members_beyond_the_list(build: &mut Build<'_>) {
+    let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
+    let mut add = |name: NetbiosName, group: bool, host: HostRef| {
+        if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
+            lists.entry(name).or_default().insert(host);
+        }
+    };
+    let registers = |host| build.plan.uses_wins(host);
+    for host in build.plan.host_refs() {
+        let names = registers(host).then(|| build.plan.identity(host).ok()).flatten();
+        for own in names.iter().flat_map(|identity| identity.startup_names()) {
+            add(own.name, own.kind == NameUse::Group, host);
+        }
+    }
+    for (_, Given(name, group, by)) in build.plan.facts() {
+        if let Ok(host) = by {
+            add(*name, *group && registers(*host), *host);
+        }
+    }
+    for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
+        let controls = |host: &HostRef| {
+            let nbt = build.plan.nbt_of(*host);
+            nbt.is_some_and(|nbt| {
+                matches!(nbt.role, Role::BackupController | Role::PrimaryController)
+            })
+        };
+        let what = if members.iter().all(controls) { "controllers" } else { "members" };
+        let text = format!(
+            "{} has {} {what}, and its list in WINS holds {MEMBERS_MAX}",
+            name.text(),
+            members.len()
+        );
+        let span = build.span_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
+        remark_on(build, span, text, "some will always be missing", "Q140064");
+    }
+}
+
+fn harm_of_partners(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+    let span = build.span_of(host);
+    let own = build.plan.server_name(host);
+    let theirs = |other: HostRef| build.plan.own_wins(other).cloned();
+    let knows_it = |other: &WinsPlan| {
+        other.pull_from.iter().any(|pull| pull.host == host)
+            || other.push_to.iter().any(|push| push.host == host)
+    };
+    let mut found = Vec::new();
+    for pull in &wins.pull_from {
+        let Some(partner) = theirs(pull.host) else { continue };
+        let other = build.plan.server_name(pull.host);
+        if !knows_it(&partner) {
+            let text = format!("{own} pulls from {other}, which does not know it as a partner");
+            found.push((text, "it is refused: configure both sides", "Q137849"));
+        }
+        let notified =
+            partner.push_to.iter().any(|push| push.host == host && push.how.update_count.is_some());
+        if pull.how.interval.is_none() && pull.how.first_at.is_none() && !notified {
+            let text = format!("{own} pulls from {other} without an interval");
+            found.push((text, "only when the service starts: give an interval", "Q147356"));
+        }
+        let lives = wins.profile.renewal_interval + wins.profile.extinction_interval;
+        if pull.how.interval.is_some_and(|interval| interval >= lives) {
+            let text = format!("{own} pulls from {other} more seldom than records come and go");
+            found.push((text, "pull far more often than names expire", "Q123171"));
+        }
+    }
+    for push in &wins.push_to {
+        let Some(partner) = theirs(push.host) else { continue };
+        if !knows_it(&partner) {
+            let other = build.plan.server_name(push.host);
+            let text = format!("{own} notifies {other}, which does not know it as a partner");
+            found.push((text, "nothing replicates: configure both sides", "Q137849"));
+        }
+    }
+    for (text, hint, article) in found {
+        remark_on(build, span, text, hint, article);
+    }
+}
+
+/// A static mapping refuses the host that registers the same name by itself.
+fn harm_of_statics(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+    for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
+        let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
+        let Some(&holder) = build.hosts_by_computer.get(&base) else { continue };
+        let own = !mapping.exact || mapping.name.suffix() == Suffix::SERVER;
+        if build.plan.uses_wins(holder) && own {
+            let server = build.plan.server_name(host);
+            let text = format!("{base} is a static mapping at {server}, and registers by itself");
+            let hint = "refused as soon as its address changes: delete the mapping";
+            remark_on(build, build.span_of(host), text, hint, "Q217199");
+        }
+    }
+}
+
+/// What a server does on which of its adapters, and what of that is left out here.
+fn several_adapters(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+    let own = &build.plan.hosts[host.index()];
+    let mut bound = own.interfaces.iter().filter(|i| i.bound);
+    let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
+    let (name, first) = (&own.name, own.address);
+    let profile = &wins.profile;
+    let (text, hint, article) = if profile.serves_first_adapter {
+        let text = format!("{name} serves at {first} alone, not at {other}");
+        (text, "this version binds WINS to the first adapter, until 3.51 SP4", "Q121003")
+    } else if profile.answers_from_first_adapter {
+        let text = format!("{name} answers from {first} even to those who ask {other}");
+        (text, "clients take no answer from another address, until 3.51 SP5", "Q152705")
+    } else {
+        let text =
+            format!("{name} serves at {first} and {other}, but replicates from {first} alone");
+        (text, "its partners know the first adapter; discovery goes out there too", "Q139380")
+    };
+    remark_on(build, build.span_of(host), text, hint, article);
+}
+
+/// The names of a WINS host that uses other servers are split over them.
+fn harm_of_own_server(build: &mut Build<'_>, host: HostRef) {
+    let address = build.plan.hosts[host.index()].address;
+    let Some(nbt) = build.plan.nbt_of(host) else { return };
+    if nbt.server_addresses.iter().any(|server| *server != address) {
+        let name = build.plan.name_of(host);
+        let text = format!("{name} runs WINS and registers its own names elsewhere too");
+        let hint = "it should name itself alone";
+        remark_on(build, build.span_of(host), text, hint, "Q150737");
+    }
+}

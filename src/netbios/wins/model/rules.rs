@@ -1,0 +1,214 @@
+//! What WINS servers promise whatever the faults, for `rules_hold`. Names in NetBIOS scopes are not judged.
+
+use super::news::WinsNews;
+use super::now::wins_at;
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::nbt::model::NbtNews;
+use crate::nbt::{NameState, Registrar};
+use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_scenario::{HostRef, NamedRule, Plan, Referee, Refereed, RuleBook};
+use winstorm_sim::{DiskWiped, Happening, HostId};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// Partners ask only for what is above the highest version that they have (MS-WINSRA 3.1.1.2).
+const VERSIONS_RISE: NamedRule = NamedRule {
+    name: "versions-rise",
+    says: "each version that a WINS server gives is above all it gave",
+};
+const GRANT_KEPT: NamedRule = NamedRule {
+    name: "grant-kept",
+    says: "a WINS server with strict commits starts with every name that it has granted",
+};
+/// RFC 1002 5.1.4.1, MS-WINSRA figures 4 to 8.
+const HOLDER_KEEPS_NAME: NamedRule = NamedRule {
+    name: "holder-keeps-name",
+    says: "WINS gives no name to another behind the back of its live holder",
+};
+/// RFC 1002 5.1.4.1.
+const HELD_NAME_ACTIVE: NamedRule = NamedRule {
+    name: "held-name-active",
+    says: "no release ends the record of a name that is still held",
+};
+
+pub(super) static BOOKS: &[RuleBook] = &[
+    RuleBook {
+        rules: &[VERSIONS_RISE],
+        apply_to: has_server,
+        referee: || Box::<VersionReferee>::default(),
+    },
+    RuleBook {
+        rules: &[GRANT_KEPT],
+        apply_to: has_strict_server,
+        referee: || Box::<GrantReferee>::default(),
+    },
+    RuleBook {
+        rules: &[HOLDER_KEEPS_NAME, HELD_NAME_ACTIVE],
+        apply_to: has_server,
+        referee: || Box::<HolderReferee>::default(),
+    },
+];
+
+fn has_server(plan: &Plan) -> bool {
+    plan.wins_servers().next().is_some()
+}
+
+fn has_strict_server(plan: &Plan) -> bool {
+    let mut all = plan.wins_servers().filter_map(|server| plan.wins_of(server));
+    all.any(|wins| wins.profile.commit == CommitMode::Strict)
+}
+
+/// The server whose database is lost in this happening, and all its promises with it.
+fn wiped(happening: &Happening<'_>, plan: &Plan) -> Option<Owner> {
+    happening.what.news::<DiskWiped>()?;
+    let server = plan.server_on(HostRef(happening.host.0))?;
+    plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
+}
+
+/// The record of a unique or multihomed name that a client has registered, while it is active.
+fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
+    let record = core.names.get(name, &ScopeId::none());
+    record.filter(|record| record.is_active() && record.kind.is_held() && !record.is_static())
+}
+
+/// The highest version that each server has given, and when.
+#[derive(Default)]
+struct VersionReferee(BTreeMap<Owner, (VersionId, SimTime)>);
+
+impl Referee for VersionReferee {
+    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+        if let Some(owner) = wiped(happening, run.plan) {
+            self.0.remove(&owner);
+        }
+        if let Some(WinsNews::Observed(seen)) = happening.what.news()
+            && let Observation::VersionAssigned { name, owner, version } = *seen
+            && let Some((highest, then)) = self.0.insert(owner, (version, happening.at))
+            && version <= highest
+        {
+            let (server, version, highest) = (run.name_of(happening.host), version.0, highest.0);
+            let what = format!(
+                "{server} gives {name} version {version}, and had come to {highest} at {then}"
+            );
+            (run.broken)(VERSIONS_RISE, happening.at, what);
+        }
+    }
+}
+
+/// By server: the grants that have reached their clients, while the records stand.
+#[derive(Default)]
+struct GrantReferee(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
+
+impl Referee for GrantReferee {
+    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+        let &Happening { at, host, what } = happening;
+        if let Some(owner) = wiped(happening, run.plan) {
+            self.0.remove(&owner);
+        }
+        if let Some(&NbtNews::Name(name, NameState::Registered { by })) = what.news()
+            && let Registrar::Wins(server) = by
+            && let Some(server) = run.plan.server_at(server)
+            && let Some(wins) = wins_at(server, run.plan, run.world)
+        {
+            let (core, address) = (wins.core(), run.world.host(host).address());
+            if core.profile.commit == CommitMode::Strict && leads_to(core, &name, address) {
+                self.0.entry(core.own).or_default().insert(name, (host, address, at));
+            }
+        }
+        let (Some(news), Some(wins)) = (what.news(), run.world.host(host).wins()) else { return };
+        let grants = self.0.entry(wins.core().own).or_default();
+        let is_gone =
+            |name: &NetbiosName, grant: &mut (_, _, _)| !leads_to(wins.core(), name, grant.1);
+        match *news {
+            WinsNews::Record { name, .. } => grants.extract_if(name..=name, is_gone).for_each(drop),
+            WinsNews::Up => {
+                for (name, (client, _, then)) in grants.extract_if(.., is_gone) {
+                    let [server, client] = [host, client].map(|one| run.name_of(one));
+                    let what =
+                        format!("{server} has lost {name}, which it granted to {client} at {then}");
+                    (run.broken)(GRANT_KEPT, at, what);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn leads_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
+    registered(core, name).is_some_and(|record| record.has_address(address))
+}
+
+/// By the host of a server: its records as they were before the event in hand.
+#[derive(Default)]
+struct HolderReferee(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
+
+impl Referee for HolderReferee {
+    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+        let wins = run.world.host(happening.host).wins();
+        let (Some(news), Some(wins)) = (happening.what.news(), wins) else { return };
+        let (core, records) = (wins.core(), self.0.entry(happening.host).or_default());
+        let (name, rule) = match *news {
+            WinsNews::Up => {
+                let all = core.names.iter().filter_map(|record| registered(core, &record.name));
+                *records = all.map(|record| (record.name, record.into_owned())).collect();
+                return;
+            }
+            WinsNews::Record { name, .. } => (name, None),
+            WinsNews::Observed(seen) => match seen {
+                // The holder has had its say.
+                Observation::ChallengeEnded { name, held: false } => (name, None),
+                Observation::Answered { request: RequestKind::Query, .. } => return,
+                Observation::Answered { request: RequestKind::Release, name, .. } => {
+                    (name, Some(HELD_NAME_ACTIVE))
+                }
+                // NT 3.5x lets the replica win, and tells the holder (Q136571).
+                Observation::ReplicaApplied { .. } if core.profile.replica_beats_own => return,
+                Observation::Answered { name, .. } | Observation::ReplicaApplied { name, .. } => {
+                    (name, Some(HOLDER_KEEPS_NAME))
+                }
+                _ => return,
+            },
+            WinsNews::Down | WinsNews::Changed(_) | WinsNews::Committed => return,
+        };
+        let before = match registered(core, &name) {
+            Some(record) => records.insert(name, record.into_owned()),
+            None => records.remove(&name),
+        };
+        if let (Some(rule), Some(before)) = (rule, before)
+            && let Some(what) = dispossessed(rule, &before, core, happening, run)
+        {
+            (run.broken)(rule, happening.at, what);
+        }
+    }
+}
+
+/// In words, if a live holder has lost its record against this rule.
+fn dispossessed(
+    rule: NamedRule,
+    before: &NameRecord,
+    core: &Core,
+    &Happening { at, host, .. }: &Happening<'_>,
+    run: &Refereed<'_>,
+) -> Option<String> {
+    let (name, world, server) = (before.name, run.world, run.name_of(host));
+    let holder_at = |address| {
+        let holder = HostId(world.net.interface(world.net.interface_at(address)?).2.0);
+        let holds = world.host(holder).is_up() && world.host(holder).nbt()?.holds_on(&name, None);
+        holds.then_some(holder)
+    };
+    let mut members = before.live_members(core.own, world.host(host).wall(at));
+    let holder = members.find_map(|member| holder_at(member.address))?;
+    let who = run.name_of(holder);
+    let Some(now) = registered(core, &name) else {
+        return (rule == HELD_NAME_ACTIVE)
+            .then(|| format!("{server} has {name} no longer, though {who} holds it"));
+    };
+    // Between two replicas it is for their owners to ask.
+    let is_concerned = before.owner == core.own || now.owner == core.own;
+    let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
+    let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;
+    Some(format!("{name} leads to {address} on {server}, though {who} had it there and holds it"))
+}

@@ -1,0 +1,373 @@
+//! What administrators do at WINS servers.
+
+use super::explain::{describe_mapping, describe_named, describe_server, notifies, pulls};
+use super::now::serving;
+use super::plan::{NewPartners, WinsPlanExt, partners_of};
+use super::reading::{read_lmhosts, read_partners, static_mapping, wins_host, wins_services};
+use super::words::{PULLS, PUSHES, STATIC};
+use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
+use crate::nbt::model::promised::{Given, GivenUp};
+use crate::nbt::model::reading::scope_of_name;
+use crate::nbt::model::words::NAME_SCOPE;
+use crate::wins::{
+    MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
+};
+use std::net::Ipv4Addr;
+use winstorm_scenario::document::Table;
+use winstorm_scenario::grammar::Kind::*;
+use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::{Build, HostRef, Step, Word, away, table_word, word};
+use winstorm_sim::{HostId, Life, World};
+use winstorm_wire::NetbiosName;
+
+/// Those most used come first.
+pub static STEPS: &[Word<Step>] = &[
+    word(
+        key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
+        "An administrator opens WINS Manager and types in a machine that does not register by itself, such as a \
+         printer.",
+        |build, entry| {
+            let table = entry.node.table()?;
+            let server = server_of(build, table);
+            let mapping = static_mapping(build, table, entry.node.span);
+            let (server, mapping) = (server?, mapping?);
+            let what = format!("static {} typed in", describe_mapping(&build.words(), &mapping));
+            let names = build.plan.names_given(server, &mapping);
+            let step = at_server(build, server, what, OperatorAction::AddStatic(mapping));
+            Some(names.into_iter().fold(step, Step::tells))
+        },
+    ),
+    table_word(
+        key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
+        "The old table of names and addresses is read into the server, instead of typing it in line by line.",
+        |build, table| {
+            let server = server_of(build, table);
+            let file = table.get("file").and_then(|n| read_lmhosts(build, n));
+            let (server, file) = (server?, file?);
+            let names = build.plan.names_in(server, &file);
+            let what = format!("{} imported", file.path);
+            let action = OperatorAction::ImportLmhosts { text: file.text };
+            Some(names.into_iter().fold(at_server(build, server, what, action), Step::tells))
+        },
+    ),
+    table_word(
+        key("replicate", Table(&REPLICATE), "Forces replication."),
+        "An administrator does not want to wait for the next interval and chooses \"Replicate Now\".",
+        replicate,
+    ),
+    table_word(
+        key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
+        "A site is closed or a new one opened, and the servers are told with whom to replicate from now on.",
+        |build, table| {
+            let server = server_of(build, table)?;
+            let (pull_from, push_to) = read_partners(build, server, table);
+            let words = build.words();
+            let pulls = pull_from.iter().map(|p| pulls(&p.how, &describe_server(&words, p.host)));
+            let pushes = push_to.iter().map(|p| notifies(&p.how, &describe_server(&words, p.host)));
+            let all: Vec<String> = pulls.chain(pushes).collect();
+            let all = if all.is_empty() { "has no partners".into() } else { all.join("; ") };
+            let says = format!("{} from now on: {all}", describe_server(&words, server));
+            let partners = partners_of(&build.plan, &pull_from, &push_to);
+            let step = operation(server, says, OperatorAction::SetPartners(partners));
+            Some(step.tells(NewPartners(server)))
+        },
+    ),
+    table_word(
+        key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
+        "Spring cleaning on demand: the server goes through its database and lets go of what nobody has refreshed.",
+        |build, table| {
+            let server = server_of(build, table)?;
+            let force = table.is_on("force");
+            let whatever = if force { ", whatever its uptime" } else { "" };
+            let says = format!("{} scavenges{whatever}", describe_server(&build.words(), server));
+            Some(operation(server, says, OperatorAction::Scavenge { force }))
+        },
+    ),
+    table_word(
+        key("delete_record", Table(&RECORD), DELETE_DOC),
+        "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
+        |build, table| {
+            let (server, name) = record_of(build, table)?;
+            let (scope, in_scope) = scope_of_name(build, table);
+            let action = OperatorAction::DeleteRecord { name, scope };
+            let step = at_server(build, server, format!("{name}{in_scope} deleted"), action);
+            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
+        },
+    ),
+    table_word(
+        key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
+        "The right way to get rid of a wrong entry: every server learns that it is gone.",
+        |build, table| {
+            let (server, name) = record_of(build, table)?;
+            let (scope, in_scope) = scope_of_name(build, table);
+            let action = OperatorAction::TombstoneRecord { name, scope };
+            let step =
+                at_server(build, server, format!("{name}{in_scope} made a tombstone"), action);
+            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
+        },
+    ),
+    table_word(
+        key("delete_owner", Table(&OWNER), OWNER_DOC),
+        "A WINS server was taken out of service years ago, and its records are still everywhere.",
+        |build, table| {
+            let server = server_of(build, table);
+            let (owner, _) = build.address_of(table.get("owner")?)?;
+            let what = format!("all records of {} deleted", describe_named(&build.words(), owner));
+            Some(at_server(build, server?, what, OperatorAction::DeleteOwner { owner }))
+        },
+    ),
+    table_word(
+        key("put_record", Table(&PUT_RECORD), "Puts a record into a database, as repair tools do."),
+        "A repair tool writes an entry past all the server's rules, to mend a database or to make a bad one.",
+        put_record,
+    ),
+    table_word(
+        key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
+        "An administrator no longer trusts a copy, and has the server compare all of it with those who own it.",
+        |build, table| {
+            let server = server_of(build, table)?;
+            let who = describe_server(&build.words(), server);
+            let says = format!("{who} checks its replicas with their owners");
+            Some(operation(server, says, OperatorAction::CheckConsistency))
+        },
+    ),
+    word(
+        key("stop_wins", Hosts, "Stops the WINS service; the host stays on."),
+        "Somebody types `net stop wins`, to repair or to back up the database.",
+        |build, entry| {
+            let hosts = wins_services(build, &entry.node);
+            let says = format!("WINS stopped on {}", build.words().hosts(&hosts));
+            let why_not = |host, world: &World| {
+                away(host, world).or((!runs_wins(host, world)).then_some("does not run WINS"))
+            };
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.stop_service(host.id(), stage.sched);
+            });
+            Some(step.takes_away(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
+        },
+    ),
+    word(
+        key("start_wins", Hosts, "Starts the WINS service."),
+        "Somebody types `net start wins`.",
+        |build, entry| {
+            let hosts = wins_services(build, &entry.node);
+            let says = format!("WINS started on {}", build.words().hosts(&hosts));
+            let why_not = |host, world: &World| {
+                away(host, world).or(runs_wins(host, world).then_some("runs WINS already"))
+            };
+            Some(Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.start_service(host.id(), stage.sched);
+            }))
+        },
+    ),
+];
+
+/// A record of a server is put in, or taken away.
+pub struct RecordChanged {
+    /// Where.
+    pub server: HostRef,
+    /// Of which name.
+    pub name: NetbiosName,
+    /// Whether it is put in.
+    pub put: bool,
+}
+
+const WHERE: Key = must("server", Ref("WINS server"), "Where.");
+const DELETE_DOC: &str = "Deletes a record on one server; nothing replicates.";
+const OWNER_DOC: &str = "Deletes an owner and all its records on one server.";
+
+static ADD_STATIC: Spec = Spec {
+    more: STATIC.keys,
+    ..spec(
+        "an added static mapping",
+        &[must("server", Ref("WINS server"), "Where it is typed in.")],
+    )
+};
+static IMPORT: Spec =
+    spec("an LMHOSTS import", &[WHERE, must("file", Text, "The file, beside the scenario.")]);
+static REPLICATE: Spec = spec(
+    "a forced replication",
+    &[
+        WHERE,
+        key("direction", Word(&["pull", "push"]), "Default pull."),
+        key("partner", Ref("WINS server"), "With this partner only. Default: all."),
+        key("propagate", Switch, "Whether those notified go on. Default false."),
+    ],
+);
+static SET_PARTNERS: Spec = Spec {
+    more: &[
+        key("partners", Refs("WINS server"), "Servers it pulls from and notifies."),
+        key("pull_from", List(&Either(PULLS)), "Servers it pulls from."),
+        key("push_to", List(&Either(PUSHES)), "Servers it notifies."),
+        key("pull_interval", Interval, "Time between pulls. Default 30min."),
+        key("push_after_changes", Number(0, 1_000_000), "UpdateCount. Default 20."),
+    ],
+    ..spec("a change of partners", &[must("server", Ref("WINS server"), "Whose partners.")])
+};
+static SCAVENGE: Spec = spec(
+    "a scavenging pass",
+    &[WHERE, key("force", Switch, "Whether the uptime rule is waived. Default false.")],
+);
+static RECORD: Spec =
+    spec("a record to be changed", &[WHERE, must("name", Name, "The name."), NAME_SCOPE]);
+static OWNER: Spec =
+    spec("an owner to be deleted", &[WHERE, must("owner", HostOrAddress, "Whose records.")]);
+static PUT_RECORD: Spec = spec(
+    "a record to be put",
+    &[
+        WHERE,
+        must("name", Name, "The name."),
+        NAME_SCOPE,
+        key("kind", NameKind::KIND, "Default unique."),
+        key("state", RecordState::KIND, "Default active."),
+        key("static", Switch, "Whether it is static. Default false."),
+        key("owner", HostOrAddress, "Who owns it. Default: the server itself."),
+        key("version", Number(1, i64::MAX as u64), "Default: the next one of the server."),
+        key("addresses", List(&HostOrAddress), "Its members, none to 25."),
+        key("member_owner", HostOrAddress, "Who registered them. Default: the owner."),
+    ],
+);
+static CHECK: Spec = spec("a consistency check", &[WHERE]);
+
+fn runs_wins(host: HostRef, world: &World) -> bool {
+    world.host(host.id()).wins().is_some()
+}
+
+fn server_of(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
+    wins_host(build, table.get("server")?)
+}
+
+fn record_of(build: &mut Build<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
+    let server = server_of(build, table);
+    Some((server?, table.text("name")?.parse().ok()?))
+}
+
+/// What an administrator does at a server, whichever host runs it then.
+fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
+    Step::new(says, move |stage| {
+        let host = serving(server, stage.plan, stage.world);
+        if let Some(why) = futile(host, &action, stage.world) {
+            stage.remark(why);
+        }
+        stage.world.operate(host, action.clone(), stage.sched);
+    })
+}
+
+/// The same, said of the server: `wins-a: DESK#20 deleted`.
+fn at_server(build: &Build<'_>, server: HostRef, what: String, action: OperatorAction) -> Step {
+    operation(server, format!("{}: {what}", describe_server(&build.words(), server)), action)
+}
+
+/// Why an administrator's action at a server changes nothing, if that can be seen beforehand.
+fn futile(server: HostId, action: &OperatorAction, world: &World) -> Option<String> {
+    let host = world.host(server);
+    let Some(wins) = host.wins().filter(|_| host.life() == Life::On) else {
+        // Partners are configuration, which the service finds when it starts.
+        let kept = matches!(action, OperatorAction::SetPartners(_));
+        return Some(match kept {
+            true => "WINS does not run there, and learns it when it starts".to_string(),
+            false => "nothing comes of it: WINS does not run there".to_string(),
+        });
+    };
+    let names = &wins.core().names;
+    let partners = wins.replication().partners();
+    let none = |partner: &Option<Ipv4Addr>, is_one: fn(&Partner) -> bool| {
+        let meant = |p: &&Partner| partner.is_none_or(|one| one == p.address);
+        !partners.iter().filter(meant).any(is_one)
+    };
+    let why = match action {
+        OperatorAction::DeleteRecord { name, scope }
+        | OperatorAction::TombstoneRecord { name, scope } => {
+            names.get(name, scope).is_none().then_some("there is no such record")
+        }
+        OperatorAction::DeleteOwner { owner } => {
+            let known = names.owners().any(|(known, _)| known == Owner(*owner));
+            (!known).then_some("it knows no such owner")
+        }
+        OperatorAction::PullNow { partner } => {
+            none(partner, |p| p.pull.is_some()).then_some("it has no such pull partner")
+        }
+        OperatorAction::PushNow { partner, .. } => {
+            none(partner, |p| p.push.is_some()).then_some("it has no such push partner")
+        }
+        _ => None,
+    };
+    why.map(|why| format!("nothing comes of it: {why}"))
+}
+
+fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let server = server_of(build, table);
+    let partner_node = table.get("partner");
+    let partner = partner_node.and_then(|n| wins_host(build, n));
+    if let (Some(node), Some(_)) = (partner_node, server.filter(|s| partner == Some(*s))) {
+        build.mistake(node.span, "a server does not replicate with itself");
+    }
+    let push = table.text("direction") == Some("push");
+    let propagate = table.is_on("propagate");
+    if propagate && !push {
+        let message = "a pull is not propagated";
+        build.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
+    }
+    let (server, words) = (server?, build.words());
+    let what = if push { "now notifies" } else { "pulls now from" };
+    let whom = partner.map_or("all partners".into(), |p| describe_server(&words, p));
+    let on = if propagate { ", who tell their own partners" } else { "" };
+    let says = format!("{} {what} {whom}{on}", describe_server(&words, server));
+    let partner = partner.map(|server| build.plan.server_address(server));
+    Some(operation(
+        server,
+        says,
+        match push {
+            true => OperatorAction::PushNow { partner, propagate },
+            false => OperatorAction::PullNow { partner },
+        },
+    ))
+}
+
+fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let server = server_of(build, table);
+    let own = server.map(|server| build.plan.hosts[server.index()].address);
+    let mut address = |key| table.optional(key, |node| Some(build.address_of(node)?.0));
+    let (owner, member_owner) = (address("owner"), address("member_owner"));
+    let addresses = build.addresses_of(table.items("addresses"));
+    let kind_word = table.text("kind").unwrap_or("unique");
+    let kind = table.value("kind").unwrap_or(NameKind::Unique);
+    let foreign = owner.flatten().is_some_and(|owner| Some(owner) != own);
+    if foreign && table.get("version").is_none() {
+        build.mistake(table.span("owner"), "a record of another owner needs its `version`");
+    }
+    let held = matches!(kind, NameKind::Unique | NameKind::Group);
+    if addresses.len() > MEMBERS_MAX || held && addresses.len() != 1 {
+        let span = table.span_or("addresses", table.span("name"));
+        let message = format!("{} addresses for such a record", addresses.len());
+        let most = if held { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
+        build.out.refuse(span, message, most);
+    }
+    let (server, owner, member_owner) = (server?, owner?, member_owner?);
+    let name: NetbiosName = table.text("name")?.parse().ok()?;
+    let state_word = table.text("state").unwrap_or("active");
+    let (state, is_static) =
+        (table.value("state").unwrap_or(RecordState::Active), table.is_on("static"));
+    let version = table.count("version");
+    let words = build.words();
+    let adjective = if is_static { " static" } else { "" };
+    let mut says = format!("put in: {name} as {state_word}{adjective} {kind_word} record");
+    if !addresses.is_empty() {
+        says.push_str(&format!(" with {}", words.addresses(&addresses)));
+    }
+    let at = member_owner.map(|owner| format!(" registered at {}", describe_named(&words, owner)));
+    let by = owner.map(|owner| format!(", owned by {}", describe_named(&words, owner)));
+    let version_text = version.map(|version| format!(", version {version}"));
+    says.extend([at, by, version_text].into_iter().flatten());
+    let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
+    let given = addresses.iter().filter(|_| state == RecordState::Active);
+    let given: Vec<Given> = given.map(|address| Given(name, several, Err(*address))).collect();
+    let version = version.map(VersionId);
+    let (scope, in_scope) = scope_of_name(build, table);
+    says.push_str(&in_scope);
+    let record =
+        PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
+    let step = at_server(build, server, says, OperatorAction::PutRecord(record));
+    Some(given.into_iter().fold(step.tells(RecordChanged { server, name, put: true }), Step::tells))
+}

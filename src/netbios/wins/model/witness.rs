@@ -1,0 +1,170 @@
+//! What is true of WINS servers: which run and with what, how much waits for them, what they lack at the end.
+
+use super::measures::{OfServer, ServerPlaces};
+use super::news::{DatabasePrint, WinsNews};
+use super::now::{serving, waiting, wins_at};
+use super::plan::WinsPlanExt;
+use crate::nameserver::model::asked::NetbiosHostExt;
+use crate::wins::{NameKind, Observation, RecordState, VersionId};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::{Audience, HostRef, Plan, Witness};
+use winstorm_sim::cpu::NAME_CHANGES;
+use winstorm_sim::{Death, Happening, What, World};
+
+struct WinsWitness {
+    plan: Arc<Plan>,
+    servers: Vec<HostRef>,
+    places: ServerPlaces,
+    /// By server: what was told of its queue last.
+    waiting: Vec<f64>,
+    /// The server whose queue was looked at last in this event.
+    seen: Option<u32>,
+}
+
+pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+    let servers: Vec<HostRef> = plan.wins_servers().collect();
+    let waiting = vec![f64::NAN; servers.len()];
+    let places = ServerPlaces::of(plan, &servers)?;
+    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places, waiting, seen: None }))
+}
+
+impl Witness for WinsWitness {
+    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
+        let host = HostRef(happening.host.0);
+        let Some(place) = self.places.get(host) else { return };
+        if let What::Down(how) = happening.what {
+            if how != Death::ShutDown {
+                out.note(host, how.words().into());
+            }
+            self.settled(happening.at, Some(host), world, out);
+        }
+        match happening.what.news() {
+            Some(WinsNews::Up) => opened(host, world, out),
+            Some(WinsNews::Down) => {
+                // Another node may have taken it over before this one knew.
+                let node = HostRef(serving(self.servers[place as usize], &self.plan, world).0);
+                if node != host {
+                    opened(node, world, out);
+                }
+            }
+            Some(&WinsNews::Observed(Observation::Conflict { name, incoming, kept })) => {
+                let wins = world.host(host.id()).wins();
+                let table = wins.map(|wins| &wins.core().names);
+                let record = table
+                    .and_then(|t| t.get(&name, &Default::default()).or(t.in_scopes(name).next()));
+                // The owner of a normal group is whoever was pulled last (MS-WINSRA figure 5): no news.
+                if record.is_none_or(|record| record.kind != NameKind::Group) {
+                    let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
+                    out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
+                }
+            }
+            // Once is enough, for the world is as the whole event has left it.
+            Some(WinsNews::Observed(_)) if self.seen.replace(place) != Some(place) => {
+                self.look_at_queue(place as usize, world, out)
+            }
+            Some(
+                WinsNews::Observed(_)
+                | WinsNews::Record { .. }
+                | WinsNews::Changed(_)
+                | WinsNews::Committed,
+            )
+            | None => {}
+        }
+    }
+
+    fn settled(
+        &mut self,
+        _: SimTime,
+        worked: Option<HostRef>,
+        world: &World,
+        out: &mut dyn Audience,
+    ) {
+        self.seen = None;
+        let place = worked.and_then(|host| self.places.get(host));
+        if let Some(place) = place.filter(|&place| self.waiting[place as usize] > 0.0) {
+            self.look_at_queue(place as usize, world, out);
+        }
+    }
+
+    fn end(&mut self, _: SimTime, world: &World, out: &mut dyn Audience) -> Vec<ExpectationResult> {
+        for server in &self.servers {
+            let nodes = self.plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
+            let hosts = nodes.unwrap_or(std::slice::from_ref(server)).iter();
+            let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
+            let longest = hardware.map(|one| one.cpu().longest[NAME_CHANGES]).max().unwrap_or(0);
+            out.tell(*server, What::told(&OfServer::LongestQueue(longest as u64)));
+            // Of a server that is down nobody can tell what it has.
+            let Some(there) = wins_at(*server, &self.plan, world) else { continue };
+            let sources = self.sources_of(*server).into_iter();
+            for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
+                let (owner, names) = (source.core().own, &source.core().names);
+                let next = VersionId(there.core().names.maximum(owner).0.saturating_add(1));
+                for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
+                    if record.state != RecordState::Released && !record.is_deserted() {
+                        out.tell(*server, What::told(&OfServer::Lacks(owner, record.version)));
+                    }
+                }
+            }
+        }
+        Vec::new()
+    }
+
+    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
+        Some(match happening.what.news()? {
+            WinsNews::Up => format!("WINS starts on {host}"),
+            WinsNews::Down => format!("WINS ends on {host}"),
+            WinsNews::Record { name, .. } => format!("the record of {name} on {host} has changed"),
+            WinsNews::Observed(_) | WinsNews::Changed(_) => {
+                format!("WINS on {host} has other records")
+            }
+            WinsNews::Committed => return None,
+        })
+    }
+
+    fn server_at(&self, address: Ipv4Addr) -> Option<String> {
+        let server = self.servers.iter().find(|one| self.plan.server_address(**one) == address)?;
+        Some(self.plan.server_name(*server))
+    }
+
+    fn shows_registry(&self, host: HostRef) -> bool {
+        self.places.get(host).is_some()
+    }
+}
+
+impl WinsWitness {
+    fn look_at_queue(&mut self, place: usize, world: &World, out: &mut dyn Audience) {
+        let server = self.servers[place];
+        let now = waiting(world.host(serving(server, &self.plan, world)));
+        if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
+            out.tell(server, What::told(&OfServer::Waiting(now)));
+        }
+    }
+
+    /// The servers whose records reach this one, its partners' partners included.
+    fn sources_of(&self, server: HostRef) -> BTreeSet<HostRef> {
+        let plan = &self.plan;
+        let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);
+        while let Some(to) = next.pop() {
+            let sends = |from: &HostRef| {
+                let pulled =
+                    plan.wins_of(to).is_some_and(|w| w.pull_from.iter().any(|p| p.host == *from));
+                let told =
+                    plan.wins_of(*from).is_some_and(|w| w.push_to.iter().any(|p| p.host == to));
+                pulled || told
+            };
+            let more: Vec<HostRef> = self.servers.iter().copied().filter(sends).collect();
+            next.extend(more.into_iter().filter(|from| found.insert(*from)));
+        }
+        found.remove(&server);
+        found
+    }
+}
+
+fn opened(host: HostRef, world: &World, out: &mut dyn Audience) {
+    let Some(wins) = world.host(host.id()).wins() else { return };
+    out.tell(host, What::told(&OfServer::Opened(DatabasePrint::of(&wins.core().names))));
+}

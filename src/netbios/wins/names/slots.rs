@@ -1,0 +1,239 @@
+//! Where a name table's records lie: in numbered slots of its own, or once for all servers of a simulation.
+//!
+//! A replica differs from its original in nothing but its stamp. So servers that share a [`RecordPool`] keep
+//! of each record a pointer and the stamp, 16 bytes instead of 80.
+//!
+//! Promised: a table gives back what it was given, whatever other tables do; only memory tells the two kinds
+//! apart.
+
+use crate::wins::record::{NameRecord, Owner, VersionId};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use winstorm_base::{WallTime, prefetch_at};
+
+/// Slots that are allocated together: the table grows by 80 KB at most and never moves a million records.
+const SLOTS: usize = 1024;
+/// Versions of one owner that stand together in the pool: replicas come in their order.
+const VERSIONS: usize = 128;
+
+/// The records of all tables that were made with clones of it, by owner and version.
+#[derive(Clone, Debug, Default)]
+pub struct RecordPool(Arc<Mutex<PooledRecords>>);
+
+#[derive(Debug, Default)]
+struct PooledRecords {
+    rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS]>>,
+    /// Rows that the last sweep left.
+    kept: usize,
+}
+
+/// A record as one table has it.
+#[derive(Clone, Debug)]
+pub(super) struct SharedRecord {
+    record: Arc<NameRecord>,
+    /// If it is not that of `record`, it is that of its member too.
+    stamp: WallTime,
+}
+
+/// The slots of one table.
+#[derive(Clone, Debug)]
+pub(super) enum RecordSlots {
+    Plain(Vec<Vec<Option<NameRecord>>>),
+    Shared(Vec<Vec<Option<SharedRecord>>>, RecordPool),
+}
+
+impl Default for RecordSlots {
+    fn default() -> RecordSlots {
+        RecordSlots::Plain(Vec::new())
+    }
+}
+
+impl RecordSlots {
+    /// The record in a slot that is filled.
+    #[inline]
+    pub(super) fn get(&self, slot: u32) -> Cow<'_, NameRecord> {
+        match self {
+            RecordSlots::Plain(all) => Cow::Borrowed(filled(all, slot)),
+            RecordSlots::Shared(all, _) => filled(all, slot).get(),
+        }
+    }
+
+    /// The same with stamps that may be another server's.
+    #[inline]
+    pub(super) fn unstamped(&self, slot: u32) -> &NameRecord {
+        match self {
+            RecordSlots::Plain(all) => filled(all, slot),
+            RecordSlots::Shared(all, _) => &filled(all, slot).record,
+        }
+    }
+
+    /// A hint that a slot will be read soon. Shared records lie wherever they were made.
+    #[inline]
+    pub(super) fn prefetch(&self, slot: u32) {
+        if let RecordSlots::Shared(all, _) = self {
+            prefetch_record(Arc::as_ptr(&filled(all, slot).record));
+        }
+    }
+
+    /// Fills or empties a slot, which may be the first that was never used, and returns what it held.
+    pub(super) fn replace(&mut self, slot: u32, new: Option<NameRecord>) -> Option<NameRecord> {
+        match self {
+            RecordSlots::Plain(all) => std::mem::replace(place(all, slot), new),
+            RecordSlots::Shared(all, pool) => {
+                let place = place(all, slot);
+                // Taken out first: a record that only this table had makes room in the pool.
+                let old = place.take().map(|old| old.get().into_owned());
+                *place = new.map(|new| pool.share(new));
+                old
+            }
+        }
+    }
+}
+
+/// With the counts before it, a record lies in two lines of the cache.
+#[inline]
+fn prefetch_record(record: *const NameRecord) {
+    let first = record.cast::<u8>().wrapping_sub(2 * size_of::<usize>());
+    prefetch_at(first);
+    prefetch_at(record.cast::<u8>().wrapping_add(size_of::<NameRecord>() - 1));
+}
+
+#[inline]
+fn filled<T>(all: &[Vec<Option<T>>], slot: u32) -> &T {
+    all[slot as usize / SLOTS][slot as usize % SLOTS].as_ref().expect("an indexed slot is filled")
+}
+
+fn place<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
+    let (chunk, at) = (slot as usize / SLOTS, slot as usize % SLOTS);
+    if chunk == all.len() {
+        // The first ones grow as needed: most servers of a simulation know few names.
+        all.push(Vec::with_capacity(if chunk == 0 { 0 } else { SLOTS }));
+    }
+    if at == all[chunk].len() {
+        all[chunk].push(None);
+    }
+    &mut all[chunk][at]
+}
+
+impl SharedRecord {
+    #[inline]
+    fn get(&self) -> Cow<'_, NameRecord> {
+        let mut record = Cow::Borrowed(&*self.record);
+        if record.stamp != self.stamp {
+            let own = record.to_mut();
+            own.stamp = self.stamp;
+            own.members.as_mut_slice().iter_mut().for_each(|member| member.stamp = self.stamp);
+        }
+        record
+    }
+}
+
+impl RecordPool {
+    /// The record of this owner and version that another table has, if it is this one but for the stamp.
+    fn share(&self, record: NameRecord) -> SharedRecord {
+        let stamp = record.stamp;
+        // Lists are few and often asked for: stamping one anew would allocate at each look.
+        if record.members.len() > 1 {
+            return SharedRecord { record: Arc::new(record), stamp };
+        }
+        // A panic elsewhere leaves nothing half-made here.
+        let mut pool = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let pooled = pool.place(record.owner, record.version);
+        match pooled.upgrade().map(|record| SharedRecord { record, stamp }) {
+            Some(known) if *known.get() == record => known,
+            Some(_) => SharedRecord { record: Arc::new(record), stamp },
+            None => {
+                let record = Arc::new(record);
+                *pooled = Arc::downgrade(&record);
+                SharedRecord { record, stamp }
+            }
+        }
+    }
+}
+
+impl PooledRecords {
+    fn place(&mut self, owner: Owner, version: VersionId) -> &mut Weak<NameRecord> {
+        if self.rows.len() > 2 * self.kept {
+            self.sweep();
+        }
+        let row = self.rows.entry((owner.0.to_bits(), version.0 / VERSIONS as u64));
+        let row = row.or_insert_with(|| Box::new([const { Weak::new() }; VERSIONS]));
+        let at = (version.0 % VERSIONS as u64) as usize;
+        row.get(at + 4).into_iter().for_each(|soon| prefetch_record(soon.as_ptr()));
+        &mut row[at]
+    }
+
+    /// Forgets the records that no table has any more.
+    fn sweep(&mut self) {
+        self.rows.retain(|_, row| {
+            row.iter_mut().filter(|it| it.strong_count() == 0).for_each(|it| *it = Weak::new());
+            row.iter().any(|it| it.strong_count() > 0)
+        });
+        self.kept = self.rows.len();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wins::{Member, NameKind, NameTable, Origin, RecordState};
+    use proptest::prelude::*;
+    use std::net::Ipv4Addr;
+
+    fn record(name: u8, version: u64, stamp: u64, members: &[(u8, u64)]) -> NameRecord {
+        let owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
+        let member = |&(last, stamp): &(u8, u64)| Member {
+            address: Ipv4Addr::new(10, 0, 1, last),
+            owner,
+            stamp: WallTime(stamp),
+        };
+        NameRecord {
+            name: format!("PC{name}").parse().expect("a name"),
+            scope: Default::default(),
+            kind: NameKind::Multihomed,
+            state: RecordState::Active,
+            origin: Origin::Dynamic,
+            node_type: Default::default(),
+            owner,
+            version: VersionId(version),
+            stamp: WallTime(stamp),
+            members: members.iter().map(member).collect(),
+        }
+    }
+
+    proptest! {
+        /// Few names, versions and stamps: records that are nearly the same meet all the time.
+        #[test]
+        fn tables_that_share_hold_what_plain_ones_hold(steps in prop::collection::vec(
+            (0..3usize, 0..2u8, 0..3u64, 0..3u64, prop::collection::vec((0..2u8, 1..3u64), 0..3)),
+            1..100,
+        )) {
+            let pool = RecordPool::default();
+            let mut pairs = [(); 3].map(|()| [NameTable::new(), NameTable::new().sharing(&pool)]);
+            for (server, name, version, stamp, members) in steps {
+                let new = record(name, version * 40, stamp, &members);
+                let [plain, shared] = pairs[server].each_mut().map(|table| match stamp {
+                    0 => table.remove(&new.name, &new.scope),
+                    _ => table.put(new.clone()),
+                });
+                prop_assert_eq!(plain, shared);
+                for [plain, shared] in &pairs {
+                    prop_assert!(plain.iter().eq(shared.iter()));
+                    prop_assert!(plain.expired(None, WallTime(1)).eq(shared.expired(None, WallTime(1))));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn replicas_are_one_record_and_what_nobody_has_is_forgotten() {
+        let pool = RecordPool::default();
+        for version in 0..10_000 {
+            let [original, replica] =
+                [5, 9].map(|at| pool.share(record(1, version, at, &[(1, at)])));
+            assert!(Arc::ptr_eq(&original.record, &replica.record));
+        }
+        assert!(pool.0.lock().expect("no panic").rows.len() <= 3);
+    }
+}

@@ -1,0 +1,104 @@
+//! Release: a client gives a name, or one address of it, up.
+//!
+//! Judged by the source address of the datagram, not by the address inside. The answer is positive even
+//! when nothing changes; only static groups refuse.
+
+use super::core::Core;
+use super::io::{About, WinsEvent, WinsOutput};
+use super::planted::WinsMistake;
+use super::record::{NameKind, NameRecord, RecordState};
+use super::registration::drop_lapsed;
+use super::reply::NameRequest;
+use std::borrow::Cow;
+use std::net::Ipv4Addr;
+use winstorm_base::{Now, Outbox};
+use winstorm_wire::Suffix;
+use winstorm_wire::name_service::Rcode;
+
+/// What a release comes to.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum ReleaseDecision {
+    /// Positive answer, nothing changes.
+    Nothing,
+    /// The same, and the event log says why.
+    Ignore(WinsEvent),
+    /// ACT_ERR.
+    Refuse,
+    /// The whole record goes.
+    GiveUp,
+    /// One address of several goes.
+    DropMember,
+}
+
+fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
+    if stored.is_static() {
+        return if stored.kind.is_held() {
+            ReleaseDecision::Nothing
+        } else {
+            ReleaseDecision::Refuse
+        };
+    }
+    if stored.kind.is_group() != group {
+        return ReleaseDecision::Ignore(WinsEvent::ReleaseTypeMismatch);
+    }
+    // Members of a normal group are not recorded, so any of them may speak for it.
+    if stored.kind == NameKind::Group {
+        return ReleaseDecision::GiveUp;
+    }
+    if !stored.has_address(from) {
+        return ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch);
+    }
+    if stored.members.len() > 1 { ReleaseDecision::DropMember } else { ReleaseDecision::GiveUp }
+}
+
+impl Core {
+    /// A release request.
+    pub(super) fn release(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
+        let own = self.own;
+        let stored = self.names.get(&request.name, &request.scope).map(Cow::into_owned);
+        let mut stored = match stored {
+            Some(stored) if request.name.suffix() != Suffix::LOCAL_MASTER => stored,
+            _ => return self.answer(&request, Rcode::Ok, out),
+        };
+        if stored.effective_state(own, now.wall) != RecordState::Active {
+            return self.answer(&request, Rcode::Ok, out);
+        }
+        drop_lapsed(&mut stored, own, now.wall);
+        let from = *request.from.ip();
+        let trusts_anybody = self.profile.planted.contains(&WinsMistake::ReleaseByStranger);
+        let whole = match decide(&stored, request.nb_flags.is_group(), from) {
+            ReleaseDecision::Nothing => return self.answer(&request, Rcode::Ok, out),
+            ReleaseDecision::Refuse => return self.answer(&request, Rcode::Active, out),
+            ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch) if trusts_anybody => true,
+            ReleaseDecision::Ignore(event) => {
+                self.log_about(event, About::name(request.name, from), out);
+                return self.answer(&request, Rcode::Ok, out);
+            }
+            ReleaseDecision::GiveUp => true,
+            ReleaseDecision::DropMember => false,
+        };
+        // A replica is taken over, so that its true owner hears of the release.
+        if stored.owner != own {
+            let Some(version) = self.assign_version(request.name, out) else {
+                return self.drop_request(&request, out);
+            };
+            stored.owner = own;
+            stored.version = version;
+            stored.state = if whole { RecordState::Tombstone } else { RecordState::Active };
+        } else if whole {
+            stored.state = RecordState::Released;
+        }
+        let profile = &self.profile;
+        stored.stamp = now.wall
+            + match stored.state {
+                RecordState::Active => profile.renewal_interval,
+                RecordState::Released => profile.extinction_interval,
+                RecordState::Tombstone => profile.extinction_interval + profile.extinction_timeout,
+            };
+        if !whole {
+            stored.members.remove(from);
+        }
+        self.put(stored, out);
+        self.answer(&request, Rcode::Ok, out);
+    }
+}

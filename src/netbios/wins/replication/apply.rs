@@ -1,0 +1,427 @@
+//! Doing what `conflict` decides: every incoming replica ends here.
+//!
+//! A replica's stamps are this server's: now plus the verification interval for an active one, plus the
+//! extinction time-out for a tombstone. The stamp changes only when the incoming record replaces the stored
+//! one (MS-WINSRA 3.2.5.4).
+
+use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
+use super::merge::{Merge, MergedOwner, merge};
+use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
+use crate::wins::io::{About, Observation, WinsEvent};
+use crate::wins::members::{MEMBERS_MAX, Members};
+use crate::wins::partners::{ReplicationScope, owner_wanted};
+use crate::wins::planted::WinsMistake;
+use crate::wins::profile::WinsProfile;
+use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};
+use std::borrow::Cow;
+use std::net::Ipv4Addr;
+use winstorm_base::WallTime;
+use winstorm_wire::{ScopeId, Suffix};
+
+/// What became of a replica.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Applied {
+    /// The database changed.
+    Stored,
+    /// It did not, or not yet.
+    Not,
+    /// No replica may be so: thrown away.
+    Refused,
+    /// It needs a version id of ours and none is free: try again later.
+    Later,
+}
+
+/// The record as it travels; `replica` marks one we do not own.
+pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
+    let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
+    let list = || -> Vec<ReplicaMember> {
+        let member = |m: &Member| ReplicaMember { owner: m.owner.address(), address: m.address };
+        record.members.iter().map(member).collect()
+    };
+    let addresses = match record.kind {
+        NameKind::Unique => ReplicaAddresses::Unique(first),
+        NameKind::Group => ReplicaAddresses::NormalGroup(first),
+        NameKind::InternetGroup => ReplicaAddresses::SpecialGroup(list()),
+        NameKind::Multihomed => ReplicaAddresses::Multihomed(list()),
+    };
+    let mut wire =
+        ReplicaRecord::new(record.name, record.scope.clone(), record.version.0, addresses);
+    wire.is_static = record.is_static();
+    wire.node_type = record.node_type;
+    wire.replica = record.owner != own;
+    wire.state = match record.state {
+        RecordState::Active => ReplicaState::Active,
+        RecordState::Released => ReplicaState::Released,
+        RecordState::Tombstone => ReplicaState::Tombstone,
+    };
+    wire
+}
+
+/// The record that came for `owner`, as a server with this profile stores it at `wall`. `None` for the
+/// reserved state, which no server may send.
+pub fn from_wire(
+    wire: &ReplicaRecord,
+    owner: Owner,
+    profile: &WinsProfile,
+    wall: WallTime,
+) -> Option<NameRecord> {
+    let state = match wire.state {
+        ReplicaState::Active => RecordState::Active,
+        ReplicaState::Released => RecordState::Released,
+        ReplicaState::Tombstone => RecordState::Tombstone,
+        ReplicaState::Reserved => return None,
+    };
+    let stamp = if wire.is_static {
+        WallTime::NEVER
+    } else if state == RecordState::Tombstone {
+        wall + profile.replica_tombstone_life()
+    } else {
+        wall + profile.verification_interval
+    };
+    let member = |owner: Ipv4Addr, address| Member { address, owner: Owner(owner), stamp };
+    let list = |members: &[ReplicaMember]| -> Members {
+        let first = members.iter().take(MEMBERS_MAX);
+        first.map(|m| member(m.owner, m.address)).collect()
+    };
+    let (kind, members) = match &wire.addresses {
+        ReplicaAddresses::Unique(address) => {
+            (NameKind::Unique, Members::one(member(owner.address(), *address)))
+        }
+        ReplicaAddresses::NormalGroup(address) => {
+            (NameKind::Group, Members::one(member(owner.address(), *address)))
+        }
+        ReplicaAddresses::SpecialGroup(members) => (NameKind::InternetGroup, list(members)),
+        ReplicaAddresses::Multihomed(members) => (NameKind::Multihomed, list(members)),
+    };
+    // Windows cuts a replicated scope at what it stores.
+    let scope = wire.scope.as_bytes();
+    let scope = match scope.len() {
+        0..=ScopeId::STORED_MAX => wire.scope.clone(),
+        _ => ScopeId::replicated(&scope[..ScopeId::STORED_MAX]).ok()?,
+    };
+    Some(NameRecord {
+        name: wire.name,
+        scope,
+        kind,
+        state,
+        origin: if wire.is_static { Origin::Static } else { Origin::Dynamic },
+        node_type: wire.node_type,
+        owner,
+        version: VersionId(wire.version),
+        stamp,
+        members,
+    })
+}
+
+/// Whether a record travels under this scope (Q251221).
+pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
+    scope == ReplicationScope::All
+        || record.name.suffix() == Suffix::DOMAIN_MASTER
+        || record.kind == NameKind::InternetGroup
+}
+
+/// What is worth applying of a record that a pull has brought.
+pub(super) fn admitted(
+    wire: &ReplicaRecord,
+    owner: Owner,
+    scope: ReplicationScope,
+    ctx: &mut Ctx<'_>,
+) -> Option<NameRecord> {
+    let mut record = from_wire(wire, owner, &ctx.core.profile, ctx.now.wall)?;
+    (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)
+}
+
+/// Applies one replica.
+pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    let rules = ConflictRules::of(&ctx.core.profile);
+    let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
+    // Q190506: a special group that lists nobody and is no tombstone.
+    let impossible = ctx.core.profile.bad_replica_stops_pull
+        && incoming.kind == NameKind::InternetGroup
+        && incoming.is_active()
+        && incoming.members.is_empty();
+    if impossible {
+        return refuse(&incoming, ctx);
+    }
+    let decision =
+        decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored.as_deref(), &incoming);
+    let Some(stored) = stored.map(Cow::into_owned) else {
+        return match decision {
+            ReplicaDecision::Replace => store(None, incoming, ctx),
+            _ => refuse(&incoming, ctx),
+        };
+    };
+    if stored == incoming {
+        return Applied::Not;
+    }
+    match decision {
+        ReplicaDecision::Replace => store(Some(&stored), incoming, ctx),
+        ReplicaDecision::ReplaceDemandRelease => {
+            if ctx.core.profile.replica_beats_own && stored.owner == ctx.core.own {
+                // Q136571: its owner is asked for a higher version, so that all servers learn of it. How is
+                // not public, and no layout is invented that a real partner would misread: only logged.
+                let about = About::name(incoming.name, incoming.owner.address());
+                ctx.log_about(WinsEvent::AskedToRaise, about);
+            }
+            demand_release(ctx.core, &stored, Some(&incoming));
+            store(Some(&stored), incoming, ctx)
+        }
+        ReplicaDecision::Keep => keep(&incoming, ctx),
+        ReplicaDecision::KeepStatic => {
+            let about = About::name(incoming.name, incoming.owner.address());
+            ctx.log_about(WinsEvent::StaticClash, about);
+            keep(&incoming, ctx)
+        }
+        ReplicaDecision::KeepNewVersion | ReplicaDecision::KeepNewVersionPush => {
+            let push = decision == ReplicaDecision::KeepNewVersionPush;
+            keep_with_new_version(stored, &incoming, push, ctx)
+        }
+        ReplicaDecision::Challenge
+            if ctx.core.profile.planted.contains(&WinsMistake::ReplicaOverwritesOwner) =>
+        {
+            store(Some(&stored), incoming, ctx)
+        }
+        ReplicaDecision::Challenge => {
+            let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
+            ctx.core.wait_for_decision(&incoming);
+            ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
+            Applied::Not
+        }
+        ReplicaDecision::Merge => join(&rules, stored, incoming, ctx),
+        ReplicaDecision::Refuse => refuse(&incoming, ctx),
+    }
+}
+
+/// A record of ours that comes back from a partner ages as one that was registered now.
+pub fn as_own(mut record: NameRecord, profile: &WinsProfile, wall: WallTime) -> NameRecord {
+    let life = match record.state {
+        RecordState::Active => profile.renewal_interval,
+        RecordState::Released => profile.extinction_interval,
+        RecordState::Tombstone => profile.extinction_timeout,
+    };
+    if !record.is_static() {
+        record.stamp = wall + life;
+        for member in record.members.as_mut_slice().iter_mut().filter(|m| m.owner == record.owner) {
+            member.stamp = wall + life;
+        }
+    }
+    record
+}
+
+/// Drops members that were registered at servers whose records are not wanted. Returns whether the record is
+/// still worth applying.
+///
+/// Q312141: the look-up that misses the members' owners brings such a server back into the owner table.
+/// Q312964: a list of the only owners wanted does not look into groups either.
+fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
+    let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
+    if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()
+    {
+        return true;
+    }
+    let unwanted = |member: &Member| !owner_wanted(&core.profile, member.owner);
+    if !record.members.iter().any(unwanted) {
+        return true;
+    }
+    if core.profile.persona_members_pass {
+        for member in record.members.iter().filter(|member| unwanted(member)) {
+            core.names.raise_maximum(member.owner, VersionId::ZERO);
+        }
+        return true;
+    }
+    record.members.retain(|member| owner_wanted(&core.profile, member.owner));
+    !(record.members.is_empty() && record.is_active())
+}
+
+/// Does what the end of a challenge decides.
+pub(super) fn challenged(
+    challenge: ReplicaChallenge,
+    outcome: ChallengeOutcome,
+    ctx: &mut Ctx<'_>,
+) -> Applied {
+    let incoming = challenge.incoming;
+    let stored = ctx.core.names.get(&incoming.name, &incoming.scope).map(Cow::into_owned);
+    let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
+        // The record is another one by now: decide anew, or the replica would never come back.
+        return apply(incoming, ctx);
+    };
+    let answer = match &outcome {
+        ChallengeOutcome::Held { addresses, .. } => Some(addresses.as_slice()),
+        _ => None,
+    };
+    let rules = ConflictRules::of(&ctx.core.profile);
+    match after_challenge(&rules, &stored, &incoming, answer) {
+        ChallengeVerdict::Replace { demand } => {
+            if demand && incoming.kind == NameKind::Multihomed {
+                // MS-WINSRA C5: only those registered here.
+                let (mut ours, own) = (stored.clone(), ctx.core.own);
+                ours.members.retain(|member| member.owner == own);
+                demand_release(ctx.core, &ours, Some(&incoming));
+            } else if demand {
+                demand_release(ctx.core, &stored, Some(&incoming));
+            }
+            store(Some(&stored), incoming, ctx)
+        }
+        ChallengeVerdict::KeepNewVersion => {
+            let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
+                return Applied::Later;
+            };
+            let (mut kept, own) = (stored, ctx.core.own);
+            let covered = |member: &Member| {
+                incoming.has_address(member.address) || member.owner == incoming.owner
+            };
+            if !kept.members.iter().all(covered) {
+                kept.members.retain(|member| !covered(member));
+            }
+            kept.version = version;
+            let mut elsewhere = kept.clone();
+            elsewhere.members.retain(|member| member.owner != own);
+            demand_release(ctx.core, &elsewhere, None);
+            ctx.core.put(kept, ctx.out);
+            keep(&incoming, ctx);
+            Applied::Stored
+        }
+        ChallengeVerdict::Keep { demand } => {
+            if demand {
+                // The holder keeps the name; whoever else has it, by its answer, gives it up.
+                let mut elsewhere = incoming.clone();
+                elsewhere.members.retain(|member| !stored.has_address(member.address));
+                demand_release(ctx.core, &elsewhere, None);
+            }
+            keep(&incoming, ctx)
+        }
+        ChallengeVerdict::Join => {
+            let mut joined = incoming;
+            joined.kind = NameKind::Multihomed;
+            joined.members.join(&stored.members);
+            store(Some(&stored), joined, ctx)
+        }
+    }
+}
+
+fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    let (name, owner, version) = (incoming.name, incoming.owner, incoming.version);
+    if stored.is_some_and(|stored| stored.owner != owner && stored.is_active()) {
+        ctx.observe(Observation::Conflict { name, incoming: owner, kept: false });
+    }
+    ctx.core.put(incoming, ctx.out);
+    ctx.observe(Observation::ReplicaApplied { name, owner, version });
+    Applied::Stored
+}
+
+fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    let (name, owner) = (incoming.name, incoming.owner);
+    ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
+    Applied::Not
+}
+
+fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+    if incoming.owner != ctx.core.own {
+        let about = About::name(incoming.name, incoming.owner.address());
+        ctx.log_about(WinsEvent::BadReplica, about);
+        return Applied::Refused;
+    }
+    Applied::Not
+}
+
+fn keep_with_new_version(
+    mut stored: NameRecord,
+    incoming: &NameRecord,
+    push: bool,
+    ctx: &mut Ctx<'_>,
+) -> Applied {
+    let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
+        return Applied::Later;
+    };
+    stored.version = version;
+    // MS-WINSRA C5: a tombstone speaks for the members its owner had registered.
+    let gone = |member: &Member| {
+        incoming.members.find(member.address).is_some_and(|dead| dead.owner == incoming.owner)
+    };
+    if stored.kind == NameKind::Multihomed
+        && incoming.kind == NameKind::Multihomed
+        && !stored.members.iter().all(gone)
+    {
+        stored.members.retain(|member| !gone(member));
+    }
+    ctx.core.put(stored, ctx.out);
+    if push {
+        ctx.core.changes.urgent = ctx.core.changes.urgent.saturating_add(1);
+    }
+    keep(incoming, ctx);
+    Applied::Stored
+}
+
+fn join(
+    rules: &ConflictRules,
+    mut stored: NameRecord,
+    incoming: NameRecord,
+    ctx: &mut Ctx<'_>,
+) -> Applied {
+    let is_own = stored.owner == ctx.core.own;
+    let (members, under) = match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
+        // The fault Q190506: taken over, with a new version, though the list did not grow.
+        Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
+            (stored.members.clone(), MergedOwner::Own)
+        }
+        Merge::Keep => return keep(&incoming, ctx),
+        // The fault Q140978: the list grows under the version that partners have already.
+        Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
+            (members, MergedOwner::Stored)
+        }
+        Merge::Replace => return store(Some(&stored), incoming, ctx),
+        Merge::Joined { members, under } => (members, under),
+    };
+    let (owner, version) = match under {
+        MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
+            Some(version) => (ctx.core.own, version),
+            None => return Applied::Later,
+        },
+        MergedOwner::Incoming => (incoming.owner, incoming.version),
+        MergedOwner::Stored => (stored.owner, stored.version),
+    };
+    if stored.is_static() || incoming.is_static() {
+        stored.origin = Origin::Static;
+    }
+    let own_stamp = |m: &&Member| m.owner == ctx.core.own;
+    let newest = members.iter().filter(own_stamp).map(|m| m.stamp).max();
+    let verify = ctx.now.wall + ctx.core.profile.verification_interval;
+    stored.stamp = match (stored.origin, newest) {
+        (Origin::Static, _) => WallTime::NEVER,
+        _ if ctx.core.profile.merged_groups_never_age => WallTime::NEVER,
+        (_, Some(newest)) if owner == ctx.core.own => newest,
+        _ => verify,
+    };
+    if members.is_empty() {
+        stored.state = RecordState::Tombstone;
+        stored.stamp = ctx.now.wall + ctx.core.profile.extinction_timeout;
+    }
+    let name = stored.name;
+    stored.members = members;
+    (stored.owner, stored.version) = (owner, version);
+    ctx.core.put(stored, ctx.out);
+    if under == MergedOwner::Incoming {
+        ctx.observe(Observation::ReplicaApplied { name, owner, version });
+    }
+    Applied::Stored
+}
+
+/// Tells the holders of the stored record to give it up, except at addresses that `unless` keeps. A group
+/// keeps none: its member at that address still holds the name for itself alone.
+fn demand_release(core: &mut Core, stored: &NameRecord, unless: Option<&NameRecord>) {
+    let unless = unless.filter(|incoming| incoming.kind.is_held());
+    let kept = |address| unless.is_some_and(|incoming| incoming.has_address(address));
+    for address in stored.addresses().filter(|&address| !kept(address)) {
+        core.demands_wanted.push(ReleaseDemand {
+            name: stored.name,
+            scope: stored.scope.clone(),
+            group: stored.kind.is_group(),
+            address,
+        });
+    }
+}
+
+#[cfg(test)]
+#[path = "apply_tests.rs"]
+mod tests;

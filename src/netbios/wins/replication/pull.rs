@@ -1,0 +1,371 @@
+//! Asking partners: the three pulls (MS-WINSRA 3.2.5.1 to 3.2.5.3), one after another.
+//!
+//! - **Standard**: the maps of the partners in turn, then for each owner the records that the best informed
+//!   partner has and we have not.
+//! - **Notified**: the same with the map inside the notification, from the notifier alone.
+//! - **Verification**: all records of one owner, to see which of its replicas here are still true
+//!   (`verify`), on an association of its own.
+//!
+//! Version ranges may have holes; a hole is no error. A partner that fails is left out for the rest of the
+//! pull. An association that had worked before and is lost at its next use is opened once more, since its
+//! peer may only have been restarted.
+
+use super::apply::{Applied, admitted, apply, from_wire};
+use super::job::{Fetch, Job, JobKind, PullWait};
+use super::serve::RESPONSE_RECORDS_MAX;
+use super::verify::compare;
+use super::{AssociationUse, Ctx, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
+use crate::wins::io::{About, Observation, StreamId, WinsEvent};
+use crate::wins::partners::owner_wanted;
+use crate::wins::record::{NameRecord, VersionId};
+use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
+use std::collections::VecDeque;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+
+/// The longest name field, final zero included, that Windows 2000 and later take (MS-WINSRA <8>).
+pub const NAME_LEN_MAX: usize = 255;
+
+impl Replication {
+    /// When a pull from each pull partner last came to its end, with or without news; zero if none has.
+    pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
+        let pulled = self.partners.iter().zip(&self.states).filter(|(it, _)| it.pull.is_some());
+        pulled.map(|(partner, state)| (partner.address, state.last_pull))
+    }
+
+    /// Goes on with the pull under way, or begins the next, until one has to wait.
+    pub(super) fn advance(&mut self, ctx: &mut Ctx<'_>) {
+        loop {
+            if self.current.is_none() {
+                self.current = self.jobs.pop_front();
+            }
+            let Some(job) = &mut self.current else { return };
+            if job.waiting.is_some() {
+                return;
+            }
+            if let Some(&partner) = job.to_ask.front() {
+                self.ask(partner, None, ctx);
+            } else if let Some(plan) = &job.plan {
+                match plan.front().copied() {
+                    Some(fetch) => self.ask(fetch.from, Some(fetch), ctx),
+                    None => self.finish_job(ctx),
+                }
+            } else {
+                self.make_plan(ctx);
+            }
+        }
+    }
+
+    /// Sends the next request to this partner, for its map or for records, or begins to open an
+    /// association for it. Leaves the job waiting, or rid of a partner that cannot be asked.
+    fn ask(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
+        let turned = self.current.as_ref().and_then(|job| job.turned);
+        let purpose = match self.current.as_ref().is_some_and(Job::verifies) {
+            true => AssociationUse::Verify,
+            false => AssociationUse::Pull,
+        };
+        let found = match turned {
+            Some(stream) => self.associations.get(&stream),
+            None => {
+                let ours = |a: &&super::Association| a.peer == partner && a.purpose == purpose;
+                self.associations.values().find(ours)
+            }
+        };
+        let (stream, open) = match found {
+            Some(association) => (association.stream, association.is_open()),
+            None if turned.is_some() => {
+                if let Some(job) = &mut self.current {
+                    job.drop_partner(partner);
+                }
+                return;
+            }
+            None => (self.connect(partner, purpose, ctx), false),
+        };
+        if open && let Some(association) = self.associations.get_mut(&stream) {
+            let handle = association.peer_handle;
+            association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
+            let request = match fetch {
+                None => Message::map_request(handle),
+                Some(Fetch { owner, min, max, .. }) => {
+                    let wanted = OwnerRecord::new(owner.address(), min.0, max.0);
+                    Message::records_request(handle, wanted)
+                }
+            };
+            ctx.send(stream, &request);
+        }
+        if let Some(job) = &mut self.current {
+            job.waiting = Some(PullWait { stream, partner, opening: !open });
+        }
+    }
+
+    /// All maps are there: decides what to ask of whom.
+    fn make_plan(&mut self, ctx: &mut Ctx<'_>) {
+        let Some(job) = &mut self.current else { return };
+        let mut plan = VecDeque::new();
+        if let JobKind::Verify { owner } = job.kind {
+            if owner_wanted(&ctx.core.profile, owner) {
+                plan.extend(self.plan_verification(owner, ctx));
+            }
+            if let Some(job) = &mut self.current {
+                job.plan = Some(plan);
+            }
+            return;
+        }
+        let empty = ctx.core.names.is_empty();
+        let lost = self.recovery.source(job);
+        let mut ours = None;
+        let mut owners = ctx.core.owner_versions().count();
+        for (&owner, &(version, from)) in &job.offers {
+            if owner == ctx.core.own {
+                ours = Some((version, from));
+                let all = empty && version > VersionId::ZERO;
+                if let Some((max, from)) = if all { Some((version, from)) } else { lost } {
+                    plan.push_back(Fetch { from, owner, min: VersionId::FIRST, max, refill: true });
+                }
+                continue;
+            }
+            let known = ctx.core.names.maximum(owner);
+            if version <= known || !owner_wanted(&ctx.core.profile, owner) {
+                continue;
+            }
+            if known == VersionId::ZERO {
+                owners += 1;
+                if owners > ctx.core.profile.owners_max {
+                    continue;
+                }
+            }
+            plan.push_back(Fetch { from, owner, min: known.next(), max: version, refill: false });
+        }
+        let asks = plan.iter().any(|fetch| fetch.refill);
+        job.plan = Some(plan);
+        if let Some((version, from)) = ours {
+            self.compare_counter(version, from, asks, ctx);
+        }
+    }
+
+    /// A map came.
+    pub(super) fn take_map(&mut self, stream: StreamId, owners: &[OwnerRecord], ctx: &mut Ctx<'_>) {
+        let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
+        if let Some(partner) = job.to_ask.pop_front() {
+            job.offer(partner, owners);
+            job.heard.push(partner);
+            self.recovery.hear(partner, owners, ctx.core.own);
+            self.answered(stream, partner);
+        }
+        self.advance(ctx);
+    }
+
+    /// Records came.
+    pub(super) fn take_records(
+        &mut self,
+        stream: StreamId,
+        records: &[ReplicaRecord],
+        ctx: &mut Ctx<'_>,
+    ) {
+        let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
+        let verifies = job.verifies();
+        // MS-WINSRA <8>: one name field that is too long, and the whole response is thrown away.
+        let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
+        if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
+            if let Some(association) = self.associations.get_mut(&stream) {
+                association.proven = false;
+            }
+            return self.abort(stream, ctx);
+        }
+        let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
+        self.answered(stream, fetch.from);
+        if verifies {
+            self.take_verification(fetch, records, ctx);
+        } else {
+            self.apply_records(fetch, records, ctx);
+        }
+        self.advance(ctx);
+    }
+
+    fn answered(&mut self, stream: StreamId, partner: Ipv4Addr) {
+        if let Some(association) = self.associations.get_mut(&stream) {
+            association.proven = true;
+            association.deadline = None;
+        }
+        if let Some(index) = self.partner(partner) {
+            self.states[index].failures = 0;
+            self.states[index].rest = 0;
+        }
+        if let Some(job) = &mut self.current {
+            job.waiting = None;
+            job.reopened = false;
+            job.answered += 1;
+        }
+    }
+
+    fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
+        let partner = self.partner(fetch.from).map(|index| &self.partners[index]);
+        let scope = ctx.scope(partner);
+        let about = About::peer(fetch.from);
+        if records.is_empty() {
+            ctx.log_about(WinsEvent::NoRecordsInRange, about);
+        } else {
+            ctx.core.log_detail(WinsEvent::RecordsPulled, about, ctx.out);
+        }
+        if partner.is_some() {
+            self.sources.insert(fetch.owner, fetch.from);
+        }
+        let (from, count) = (fetch.from, records.len() as u32);
+        ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
+        if fetch.refill {
+            let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
+            let stored = self.take_own(fetch, upto, records, scope, ctx);
+            if let Some(job) = &mut self.current {
+                job.stored += stored;
+            }
+            return;
+        }
+        let mut stored = 0;
+        let mut stopped = false;
+        for (n, wire) in records.iter().enumerate() {
+            // In a large table each name is a miss of the cache; so they overlap.
+            if let Some(soon) = records.get(n + 4) {
+                ctx.core.names.prefetch(&soon.name, &soon.scope);
+            }
+            let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
+            let again = record.clone();
+            match apply(record, ctx) {
+                Applied::Stored => stored += 1,
+                Applied::Later => self.defer(again, ctx.core),
+                Applied::Refused if ctx.core.profile.bad_replica_stops_pull => {
+                    let about = About::name(wire.name, fetch.from);
+                    ctx.log_about(WinsEvent::GroupReplicaFailed, about);
+                    stopped = true;
+                    break;
+                }
+                Applied::Not | Applied::Refused => {}
+            }
+        }
+        if let Some(job) = &mut self.current {
+            job.stored += stored;
+        }
+        if stopped || self.fetch_rest(fetch, records).is_some() {
+            return;
+        }
+        ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
+        let (owner, version) = (fetch.owner, fetch.max);
+        ctx.observe(Observation::CaughtUp { owner, version });
+    }
+
+    /// A response as long as responses get may have left records out: asks for the rest. Returns the last
+    /// version
+    /// it held then.
+    fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
+        let last = records.iter().map(|record| record.version).max().unwrap_or(0);
+        let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;
+        let plan = self.current.as_mut().and_then(|job| job.plan.as_mut())?;
+        if !partial || last < fetch.min.0 {
+            return None;
+        }
+        plan.push_front(Fetch { min: VersionId(last + 1), ..fetch });
+        Some(VersionId(last))
+    }
+
+    /// What an owner holds came: compares it with its replicas here.
+    fn take_verification(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
+        let held: Vec<NameRecord> = records
+            .iter()
+            .filter_map(|wire| from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall))
+            .collect();
+        let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
+        let statics = self.verification.is_check();
+        let compared = compare(fetch.owner, fetch.min..=upto, &held, statics, ctx);
+        if let Some(job) = &mut self.current {
+            job.compared += compared;
+        }
+    }
+
+    /// The pull is through: closes what is not kept open, passes the news on.
+    fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
+        let Some(job) = self.current.take() else { return };
+        match job.turned {
+            Some(stream) => self.finish(stream, ctx),
+            None => self.close_unless_kept(ctx),
+        }
+        if matches!(job.kind, JobKind::Notified { .. }) {
+            ctx.core.counters.last.replication_network = Some(ctx.now.wall);
+        }
+        match job.kind {
+            JobKind::Standard => {
+                for &partner in &job.heard {
+                    if let Some(index) = self.partner(partner) {
+                        self.states[index].last_pull = ctx.now.time;
+                    }
+                }
+                self.reschedule_drifting(ctx);
+                let retries = ctx.core.profile.pull_retries;
+                let mut pulled_from =
+                    self.partners.iter().zip(&self.states).filter(|(p, _)| p.pull.is_some());
+                let gave_up = pulled_from.all(|(_, s)| s.failures > retries || s.rest > 0);
+                if job.answered > 0 || gave_up {
+                    ctx.core.paused = false;
+                }
+            }
+            JobKind::Notified { from, propagate: true, initiator } if job.stored > 0 => {
+                self.pass_on(initiator, from, ctx);
+            }
+            JobKind::Notified { .. } => {}
+            JobKind::Verify { owner } => {
+                if job.answered == 0 && ctx.core.names.maximum(owner) > VersionId::ZERO {
+                    ctx.log_about(WinsEvent::NotVerified, About::peer(owner.address()));
+                }
+                self.owner_verified(owner, job.compared, ctx);
+            }
+        }
+    }
+
+    /// Ends our open associations with partners that do not keep them.
+    pub(super) fn close_unless_kept(&mut self, ctx: &mut Ctx<'_>) {
+        let keeps = |association: &super::Association| {
+            let partner = self.partner(association.peer).map(|index| &self.partners[index]);
+            association.is_persistent()
+                && ctx.core.profile.persistent_associations
+                && partner.is_some_and(|partner| partner.persistent)
+        };
+        let done: Vec<StreamId> = self
+            .associations
+            .values()
+            .filter(|a| a.is_open())
+            .filter(|a| match a.purpose {
+                AssociationUse::Pull => !keeps(a),
+                AssociationUse::Verify => true,
+                AssociationUse::Notify | AssociationUse::Serve => false,
+            })
+            .map(|a| a.stream)
+            .collect();
+        for stream in done {
+            self.finish(stream, ctx);
+        }
+    }
+
+    /// An association is gone; `proven` says whether it had worked before.
+    pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
+        let Some(job) = &mut self.current else { return };
+        let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
+        if proven && !job.reopened && job.turned.is_none() {
+            job.reopened = true;
+            job.waiting = None;
+            return;
+        }
+        job.drop_partner(waiting.partner);
+        let standard = job.kind == JobKind::Standard;
+        self.pull_failed(waiting.partner, standard, ctx);
+    }
+
+    /// Counts a failed pull; after the retries the partner is left alone for some intervals.
+    fn pull_failed(&mut self, partner: Ipv4Addr, standard: bool, ctx: &mut Ctx<'_>) {
+        let Some(index) = self.partner(partner).filter(|_| standard) else { return };
+        let state = &mut self.states[index];
+        state.failures += 1;
+        if state.failures > ctx.core.profile.pull_retries {
+            state.failures = 0;
+            state.rest = REST_INTERVALS;
+            ctx.log_about(WinsEvent::PullFailed, About::peer(partner));
+        }
+    }
+}

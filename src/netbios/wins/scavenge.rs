@@ -1,0 +1,365 @@
+//! Scavenging: how a WINS server forgets names.
+//!
+//! An own record that is not refreshed goes active, released, tombstone, gone; each step waits for its
+//! interval. Replicas never change by scavenging: active ones past their stamp are handed to replication
+//! for verification with their owner, tombstones are deleted, but (W2K on) only after three days of
+//! uptime. A pass takes from the index of stamps what has expired, so that it costs no more than that; it
+//! goes through own records by ascending version (RAIW 3.1.4.5), then through replicas by stamp, in chunks so
+//! that requests are not held up. What an administrator asks for while a pass is under way waits for its end.
+//!
+//! Promised: no record leaves before its interval.
+
+use super::core::{Core, Ctx};
+use super::io::{Observation, WinsEvent};
+use super::record::{NameRecord, Owner, RecordState, VersionId};
+use std::collections::{BTreeMap, VecDeque};
+use winstorm_base::{Now, SimTime, WallTime, earliest};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// Passes an administrator has asked for and that wait; further ones would ask for the same again.
+const WANTED_MAX: usize = 16;
+
+/// What a pass is to do.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+struct Wanted {
+    /// An administrator asked for it.
+    manual: bool,
+    /// Delete replica tombstones whatever the uptime.
+    force: bool,
+    /// Verify replicas and nothing else.
+    verify_only: bool,
+}
+
+/// A pass under way.
+#[derive(Clone, Debug)]
+pub(super) struct Pass {
+    wanted: Wanted,
+    /// Stamps up to this one are looked at.
+    upto: WallTime,
+    /// Own records that have expired, by ascending version.
+    own: VecDeque<VersionId>,
+    /// The last entry of the index of stamps that was looked at for replicas.
+    cursor: Option<(WallTime, u32)>,
+    next_chunk: SimTime,
+    released: u32,
+    tombstoned: u32,
+    deleted_own: u32,
+    deleted_replicas: u32,
+    to_verify: BTreeMap<Owner, u32>,
+}
+
+/// When passes happen.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Scavenger {
+    next_pass: Option<SimTime>,
+    /// When owners without records are forgotten next.
+    next_cleaning: Option<SimTime>,
+    wanted: VecDeque<Wanted>,
+    /// When what is wanted begins, a pass having ended.
+    resume_at: Option<SimTime>,
+    pass: Option<Pass>,
+    /// Above the highest own version when the last pass ended.
+    passed: VersionId,
+}
+
+/// What one expired record comes to.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Expiry {
+    Release,
+    Entomb,
+    Delete,
+    Verify,
+    Leave,
+}
+
+impl Scavenger {
+    /// The first pass waits for a whole period of uptime (Q138272).
+    pub(super) fn start(&mut self, first: SimTime, cleaning: SimTime) {
+        let (next_pass, next_cleaning) = (Some(first), Some(cleaning));
+        *self = Scavenger { next_pass, next_cleaning, ..Scavenger::default() };
+    }
+
+    pub(super) fn stop(&mut self) {
+        *self = Scavenger::default();
+    }
+
+    #[inline]
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+        let chunk = self.pass.as_ref().map(|pass| pass.next_chunk);
+        earliest(&[chunk, self.resume_at, self.next_pass, self.next_cleaning])
+    }
+
+    /// An administrator wants a pass. It begins at once, or after the one under way.
+    pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
+        self.want_pass(Wanted { manual: true, force, verify_only: false }, ctx);
+    }
+
+    /// An administrator wants replicas verified (RAIW 2.2.2.12).
+    pub(super) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
+        self.want_pass(Wanted { manual: true, force: false, verify_only: true }, ctx);
+    }
+
+    fn want_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
+        if self.wanted.len() < WANTED_MAX {
+            self.wanted.push_back(wanted);
+        }
+        self.on_deadline(ctx);
+    }
+
+    /// The periodic pass, and the next chunk of the one under way.
+    pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
+        if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
+            let every = ctx.core.profile.verification_interval;
+            self.next_cleaning = (!every.is_zero()).then(|| ctx.now.time + every);
+            forget_unused_owners(ctx);
+        }
+        if self.next_pass.is_some_and(|at| at <= ctx.now.time) {
+            self.next_pass = Some(ctx.now.time + ctx.core.profile.scavenge_period());
+            if self.pass.is_none() && self.wanted.is_empty() {
+                self.wanted.push_back(Wanted::default());
+            }
+        }
+        self.resume_at = None;
+        if self.pass.is_none()
+            && let Some(wanted) = self.wanted.pop_front()
+        {
+            self.begin_pass(wanted, ctx);
+        }
+        if self.pass.as_ref().is_some_and(|pass| pass.next_chunk <= ctx.now.time) {
+            self.scavenge_chunk(ctx);
+        }
+    }
+
+    fn begin_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
+        let own = ctx.core.own;
+        let mut versions: Vec<VersionId> = Vec::new();
+        let mut expired = ctx.core.names.expired(None, ctx.now.wall).peekable();
+        let any = expired.peek().is_some();
+        if !wanted.verify_only {
+            // Q149318: what the last pass has passed is not looked at again.
+            let from = match ctx.core.profile.scavenger_starts_wrong {
+                true => self.passed,
+                false => VersionId::ZERO,
+            };
+            let ours = expired.filter(|(_, r)| r.owner == own && r.version >= from);
+            versions.extend(ours.map(|(_, record)| record.version));
+            versions.sort_unstable();
+        }
+        if any {
+            ctx.core.log(WinsEvent::ScavengeStarted, ctx.out);
+        }
+        if !versions.is_empty() {
+            ctx.core.log(WinsEvent::RangeToScavenge, ctx.out);
+        }
+        self.pass = Some(Pass {
+            wanted,
+            upto: ctx.now.wall,
+            own: versions.into(),
+            cursor: None,
+            next_chunk: ctx.now.time,
+            released: 0,
+            tombstoned: 0,
+            deleted_own: 0,
+            deleted_replicas: 0,
+            to_verify: BTreeMap::new(),
+        });
+    }
+
+    fn scavenge_chunk(&mut self, ctx: &mut Ctx<'_>) {
+        let Some(mut pass) = self.pass.take() else { return };
+        let more = match pass.own.is_empty() {
+            false => {
+                pass.scavenge_own(ctx);
+                true
+            }
+            true => pass.scavenge_replicas(ctx),
+        };
+        // A last chunk of own records is followed by the replicas without a pause when there are few.
+        let few = more && pass.own.is_empty() && pass.cursor.is_none();
+        if few && !pass.scavenge_replicas(ctx) || !more {
+            return self.end_scavenging(pass, ctx);
+        }
+        pass.next_chunk = ctx.now.time + ctx.core.profile.scavenge_pause;
+        self.pass = Some(pass);
+    }
+
+    fn end_scavenging(&mut self, mut pass: Pass, ctx: &mut Ctx<'_>) {
+        self.passed = ctx.core.own_maximum().next();
+        if ctx.core.profile.scavenge_drops_statics {
+            pass.deleted_replicas += drop_statics(ctx);
+        }
+        let Wanted { manual, force, verify_only } = pass.wanted;
+        let verified = pass.to_verify.values().sum();
+        ctx.core.verifications_wanted.extend(pass.to_verify.keys());
+        if pass.released + pass.tombstoned + pass.deleted_own > 0 {
+            ctx.core.log(WinsEvent::OwnScavenged, ctx.out);
+        }
+        if pass.deleted_replicas > 0 {
+            let forced = force && !ctx.core.profile.replica_tombstones_wait.is_zero();
+            let event =
+                if forced { WinsEvent::TombstonesForced } else { WinsEvent::TombstonesScavenged };
+            ctx.core.log(event, ctx.out);
+        }
+        let last = &mut ctx.core.counters.last;
+        match manual {
+            true => last.scavenging_admin = Some(ctx.now.wall),
+            false => last.scavenging_periodic = Some(ctx.now.wall),
+        }
+        if !verify_only {
+            last.scavenging_tombstones = Some(ctx.now.wall);
+        }
+        if verified > 0 {
+            last.scavenging_verify = Some(ctx.now.wall);
+        }
+        let Pass { released, tombstoned, .. } = pass;
+        let deleted = pass.deleted_own + pass.deleted_replicas;
+        ctx.observe(Observation::Scavenged { released, tombstoned, deleted, verified });
+        // What has been asked for meanwhile begins at the next look at the deadlines.
+        self.resume_at = (!self.wanted.is_empty()).then_some(ctx.now.time);
+    }
+}
+
+impl Pass {
+    /// The next chunk of own records, in the order of their versions.
+    fn scavenge_own(&mut self, ctx: &mut Ctx<'_>) {
+        let own = ctx.core.own;
+        let mut range: Option<(VersionId, VersionId)> = None;
+        for _ in 0..ctx.core.profile.scavenge_chunk.max(1) {
+            let Some(&version) = self.own.front() else { break };
+            let stored = ctx.core.names.of_owner(own, version..=version).next();
+            // It may have been refreshed, replaced or deleted since the pass began.
+            let due = stored.filter(|record| record.stamp <= self.upto);
+            if let Some((name, scope)) = due.map(|record| (record.name, record.scope.clone()))
+                && !self.scavenge_record(&name, &scope, ctx)
+            {
+                // No version can be given until the next reserve is durable: go on from here then.
+                break;
+            }
+            self.own.pop_front();
+            range = Some((range.map_or(version, |(first, _)| first), version));
+        }
+        if let Some((first, last)) = range {
+            ctx.core.log(WinsEvent::RangeScavenged, ctx.out);
+            ctx.core.log(WinsEvent::ScavengeOwnProgress, ctx.out);
+            ctx.observe(Observation::RangeScavenged { first, last });
+        }
+    }
+
+    /// The next chunk of replicas, oldest stamp first. Returns whether there are more.
+    fn scavenge_replicas(&mut self, ctx: &mut Ctx<'_>) -> bool {
+        let chunk = ctx.core.profile.scavenge_chunk.max(1) as usize;
+        let own = ctx.core.own;
+        type Due = ((WallTime, u32), Option<(NetbiosName, ScopeId)>);
+        let due: Vec<Due> = ctx
+            .core
+            .names
+            .expired(self.cursor, self.upto)
+            .take(chunk)
+            .map(|(entry, record)| {
+                let replica = record.owner != own;
+                (entry, replica.then(|| (record.name, record.scope.clone())))
+            })
+            .collect();
+        let mut replicas = false;
+        let more = due.len() == chunk;
+        for (entry, replica) in due {
+            if let Some((name, scope)) = replica {
+                replicas = true;
+                self.scavenge_record(&name, &scope, ctx);
+            }
+            self.cursor = Some(entry);
+        }
+        if replicas {
+            ctx.core.log(WinsEvent::ScavengeReplicaProgress, ctx.out);
+        }
+        more
+    }
+
+    /// Does what one record's stamp calls for. Returns false when a version was needed and none is left.
+    fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
+        let Some(stored) = ctx.core.names.get(name, scope) else { return true };
+        let step = self.step_for(ctx.core, &stored, ctx.now);
+        let own = stored.owner == ctx.core.own;
+        match step {
+            Expiry::Leave => {}
+            Expiry::Verify => {
+                let (owner, mut record) = (stored.owner, stored.into_owned());
+                if ctx.core.profile.scavenge_raises_replicas {
+                    // The fault Q187555: our number under the owner's name.
+                    let Some(version) = ctx.core.assign_version(*name, ctx.out) else {
+                        return false;
+                    };
+                    record.version = version;
+                    ctx.core.put(record, ctx.out);
+                }
+                *self.to_verify.entry(owner).or_default() += 1;
+            }
+            Expiry::Delete => {
+                let count = if own { &mut self.deleted_own } else { &mut self.deleted_replicas };
+                *count += 1;
+                ctx.core.delete(name, scope, ctx.out);
+            }
+            Expiry::Release => {
+                let mut record = stored.into_owned();
+                record.state = RecordState::Released;
+                record.stamp = ctx.now.wall + ctx.core.profile.extinction_interval;
+                self.released += 1;
+                ctx.core.put(record, ctx.out);
+            }
+            Expiry::Entomb => {
+                let mut record = stored.into_owned();
+                let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
+                record.state = RecordState::Tombstone;
+                record.version = version;
+                record.stamp = ctx.now.wall + ctx.core.profile.extinction_timeout;
+                self.tombstoned += 1;
+                ctx.core.put(record, ctx.out);
+            }
+        }
+        true
+    }
+
+    fn step_for(&self, core: &Core, stored: &NameRecord, now: Now) -> Expiry {
+        let profile = &core.profile;
+        let uptime = now.time.since(core.started);
+        let old_enough = uptime >= profile.replica_tombstones_wait;
+        let own = stored.owner == core.own;
+        match (own, stored.state) {
+            (_, RecordState::Active) if stored.is_static() => Expiry::Leave,
+            (false, RecordState::Active) => Expiry::Verify,
+            _ if self.wanted.verify_only => Expiry::Leave,
+            (true, RecordState::Active) => Expiry::Release,
+            (true, RecordState::Released) => Expiry::Entomb,
+            (true, RecordState::Tombstone) if profile.own_tombstones_wait && !old_enough => {
+                Expiry::Leave
+            }
+            (true, RecordState::Tombstone) => Expiry::Delete,
+            (false, _) if old_enough || self.wanted.force => Expiry::Delete,
+            (false, _) => Expiry::Leave,
+        }
+    }
+}
+
+/// The bug of Q164631: static replicas beyond a number are lost. Returns how many were.
+fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
+    let own = ctx.core.own;
+    let keep = ctx.core.profile.statics_dropped_above as usize;
+    let statics = ctx.core.names.iter().filter(|r| r.is_static() && r.owner != own);
+    let mut lost: Vec<(NetbiosName, ScopeId)> =
+        statics.map(|record| (record.name, record.scope.clone())).collect();
+    lost.sort_unstable();
+    let lost = lost.get(keep..).unwrap_or_default();
+    for (name, scope) in lost {
+        ctx.core.delete(name, scope, ctx.out);
+    }
+    lost.len() as u32
+}
+
+/// Owners of whom nothing is left here are forgotten (event 4267, later 4288).
+fn forget_unused_owners(ctx: &mut Ctx<'_>) {
+    let own = ctx.core.own;
+    let others = ctx.core.names.owners().map(|(owner, _)| owner).filter(|&owner| owner != own);
+    for owner in others.collect::<Vec<_>>() {
+        ctx.core.forget_owner(owner, ctx.out);
+    }
+}

@@ -1,0 +1,221 @@
+//! Static mappings: what an administrator enters by hand or imports, and what they tombstone.
+//!
+//! A mapping creates one record per suffix of its type, each with a version of its own, and replicates
+//! like any other. It is entered whole or refused whole. Mappings wait in order while no version can be
+//! given.
+
+use super::io::{About, Observation, WinsOutput};
+use super::lmhosts::{LmhostsEntry, parse_lmhosts};
+use super::mapping::{StaticError, StaticMapping, StaticType};
+use super::members::Members;
+use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
+use super::registration::{GROUP_ADDRESS, drop_lapsed, list_full};
+use super::server::WinsServer;
+use crate::wire::lmhosts::LmhostsSkip;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use winstorm_base::{Now, Outbox, WallTime};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+impl WinsServer {
+    /// Enters the mappings that wait, as far as there are versions.
+    pub(super) fn enter_statics(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+        while let Some(mapping) = self.statics.front() {
+            let names = mapping.names(self.core.profile.version).count() as u64;
+            if self.core.versions_available() < names {
+                return;
+            }
+            let Some(mapping) = self.statics.pop_front() else { return };
+            if let Err(error) = self.enter_static(&mapping, now, out) {
+                self.core.observe(Observation::StaticRefused { error }, out);
+            }
+            self.core.reserve_versions(out);
+        }
+    }
+
+    /// Enters one mapping: all its names, or none.
+    fn enter_static(
+        &mut self,
+        mapping: &StaticMapping,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) -> Result<(), StaticError> {
+        let (low, high) = mapping.kind.address_count();
+        let count = mapping.addresses.len().min(usize::from(u16::MAX)) as u16;
+        if !(u16::from(low)..=u16::from(high)).contains(&count) {
+            return Err(StaticError::AddressCount { name: mapping.name, count, low, high });
+        }
+        let wanted = mapping.kind.kind();
+        let version = self.core.profile.version;
+        for name in mapping.names(version) {
+            // A record of another type makes the entry fail (Q146053); what nobody holds does not.
+            if let Some(stored) = self.core.names.get(&name, &mapping.scope)
+                && stored.effective_state(self.core.own, now.wall) == RecordState::Active
+                && stored.kind != wanted
+            {
+                let stored = stored.kind;
+                return Err(StaticError::TypeConflict { name, stored, wanted });
+            }
+        }
+        for name in mapping.names(version) {
+            let Some(version) = self.core.assign_version(name, out) else { return Ok(()) };
+            let record = self.static_record(name, mapping, version, now, out);
+            self.core.put(record, out);
+        }
+        Ok(())
+    }
+
+    /// The record of one name of the mapping, joined with what the name holds already where the type
+    /// has a list.
+    fn static_record(
+        &self,
+        name: NetbiosName,
+        mapping: &StaticMapping,
+        version: VersionId,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) -> NameRecord {
+        let own = self.core.own;
+        let kind = mapping.kind.kind();
+        let stored = self.core.names.get(&name, &mapping.scope);
+        let listed = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
+        let mut members = Members::none();
+        if let Some(stored) = stored
+            && listed
+            && stored.effective_state(own, now.wall) == RecordState::Active
+        {
+            let mut stored = stored.into_owned();
+            drop_lapsed(&mut stored, own, now.wall);
+            members = stored.members;
+            // One static member makes the whole 1C or multihomed list static (Q146052); the dynamic
+            // members of a user-defined group go on ageing.
+            if kind == NameKind::Multihomed || name.suffix() == Suffix::DOMAIN_CONTROLLERS {
+                members.as_mut_slice().iter_mut().for_each(|m| m.stamp = WallTime::NEVER);
+            }
+        }
+        let group = [GROUP_ADDRESS];
+        let addresses = if kind == NameKind::Group { &group[..] } else { &mapping.addresses };
+        for &address in addresses {
+            members.remove(address);
+            while members.len() >= self.core.profile.members_max.max(1) {
+                let about = About::name(name, address);
+                self.core.log_about(list_full(kind), about, out);
+                members.evict_for_local(own, |_| false);
+            }
+            members.push(Member { address, owner: own, stamp: WallTime::NEVER });
+        }
+        NameRecord {
+            name,
+            scope: mapping.scope.clone(),
+            kind,
+            state: RecordState::Active,
+            origin: Origin::Static,
+            node_type: NodeType::B,
+            owner: own,
+            version,
+            stamp: WallTime::NEVER,
+            members,
+        }
+    }
+
+    /// The static records entered here: what the list of static mappings shows (Q139541). Those of other
+    /// owners are only in the database.
+    pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
+        let own = self.core.own;
+        self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
+    }
+
+    /// Takes one address out of a static list. The record stays static for the others (Q146052); without any
+    /// left it is deleted.
+    pub(super) fn delete_static_member(
+        &mut self,
+        name: &NetbiosName,
+        scope: &ScopeId,
+        address: Ipv4Addr,
+        out: &mut Outbox<WinsOutput>,
+    ) -> Result<(), StaticError> {
+        let stored = self.core.names.get(name, scope);
+        let found = stored.filter(|record| record.is_static() && record.has_address(address));
+        let name = *name;
+        let Some(mut record) = found.map(Cow::into_owned) else {
+            return Err(StaticError::NoSuchMember { name, address });
+        };
+        if record.kind == NameKind::Multihomed && self.core.profile.static_members_stay {
+            return Err(StaticError::NotOneByOne { name });
+        }
+        if record.members.len() <= 1 {
+            self.core.delete(&name, scope, out);
+            return Ok(());
+        }
+        let Some(version) = self.core.assign_version(name, out) else { return Ok(()) };
+        record.members.remove(address);
+        (record.owner, record.version) = (self.core.own, version);
+        self.core.put(record, out);
+        Ok(())
+    }
+
+    /// Makes a record a tombstone owned here, with a new version, so that all partners forget it
+    /// (Q184693). Without a version to give nothing happens.
+    pub(super) fn tombstone(
+        &mut self,
+        name: &NetbiosName,
+        scope: &ScopeId,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let Some(mut record) = self.core.names.get(name, scope).map(Cow::into_owned) else {
+            return;
+        };
+        let Some(version) = self.core.assign_version(*name, out) else { return };
+        record.state = RecordState::Tombstone;
+        record.origin = Origin::Dynamic;
+        record.owner = self.core.own;
+        record.version = version;
+        record.stamp = now.wall + self.core.profile.extinction_timeout;
+        self.core.put(record, out);
+    }
+
+    /// Reads an LMHOSTS file and queues its mappings. Lines that are skipped are logged.
+    pub(super) fn import_lmhosts(&mut self, text: &[u8], out: &mut Outbox<WinsOutput>) {
+        let skipped = |server: &WinsServer, skip: &LmhostsSkip, out: &mut Outbox<WinsOutput>| {
+            server.core.log(skip.event(), out);
+            let line = skip.line();
+            server.core.observe(Observation::LmhostsLine { line, fatal: false }, out);
+        };
+        match parse_lmhosts(text) {
+            Err(error) => {
+                let line = error.line;
+                self.core.observe(Observation::LmhostsLine { line, fatal: true }, out);
+            }
+            Ok((entries, skips)) => {
+                skips.iter().for_each(|skip| skipped(self, skip, out));
+                self.statics.extend(imported(&entries).into_iter().flat_map(StaticMapping::typed));
+            }
+        }
+    }
+}
+
+/// The mappings of the entries: the lines of one multihomed host or of one group become one mapping, with as
+/// many addresses as there are lines, the newest last.
+pub fn imported(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
+    let mut list: Vec<StaticMapping> = Vec::new();
+    let mut places = BTreeMap::new();
+    for entry in entries {
+        let joins = matches!(
+            entry.kind,
+            StaticType::Multihomed | StaticType::DomainName | StaticType::InternetGroup
+        );
+        let place = *places.entry((entry.name, entry.kind, entry.exact)).or_insert(list.len());
+        let Some(known) = list.get_mut(place) else {
+            let mapping = StaticMapping::new(entry.name, entry.kind, vec![entry.address]);
+            list.push(StaticMapping { exact: entry.exact, ..mapping });
+            continue;
+        };
+        // The same unique name twice: the last line wins (Q142061).
+        known.addresses.retain(|&address| joins && address != entry.address);
+        known.addresses.push(entry.address);
+    }
+    list
+}

@@ -1,0 +1,68 @@
+//! Comments that are nearly keywords, and names whose suffix is in the wrong place (Q150800).
+
+use super::{split_name, split_word};
+use winstorm_wire::WrittenName;
+
+/// What is to be said of a comment that begins with a word like a keyword, or of a misplaced suffix.
+/// Some keywords make a difference only `to_client`, not to an import.
+pub fn misread(line: &str, to_client: bool) -> Option<String> {
+    let of_client = |word: &str| {
+        let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
+        let mut near =
+            known.filter(|known| to_client && *known != word && known.eq_ignore_ascii_case(word));
+        near.next().map(|known| format!("#{known}"))
+    };
+    let said = |word, meant| format!("`#{word}` begins a comment: the keyword is `{meant}`");
+    let (first, rest) = split_word(line);
+    if let Some(word) = first.strip_prefix('#') {
+        return Some(said(word, of_client(word)?));
+    }
+    let (name, mut rest) = split_name(rest).ok()?;
+    if let Some(suffix) = misplaced_suffix(name) {
+        return Some(format!("`\\0x{suffix}` is no suffix here: pad the name to 15 characters"));
+    }
+    loop {
+        let after = rest.strip_prefix('#')?;
+        let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
+        let (word, next) = (&after[..end], after[end..].trim_start());
+        let group = word.starts_with("DOM:") || word.starts_with("SG:");
+        if !group && !["MH", "PRE", "NOFNR"].contains(&word) {
+            return Some(said(word, meant(word, next).or_else(|| of_client(word))?));
+        }
+        rest = next;
+    }
+}
+
+/// The digits of what ends a name like a suffix, but is not the 16th byte.
+fn misplaced_suffix(name: &str) -> Option<&str> {
+    let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
+    let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
+    (is_no_letter && name.parse::<WrittenName>().ok()?.suffix().is_none()).then_some(digits)
+}
+
+/// The keyword that a word nearly is, where it makes a difference.
+fn meant(word: &str, next: &str) -> Option<String> {
+    let capitals = word.to_ascii_uppercase();
+    if let Some((key, name)) = word.split_once(':') {
+        let key = key.to_ascii_uppercase();
+        let near = ["DOM", "SG"].into_iter().find(|known| key.len() > 1 && is_near(&key, known));
+        return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
+    }
+    match capitals.as_str() {
+        "MH" => Some("#MH".to_string()),
+        "DOM" | "SG" if !next.is_empty() && !next.starts_with('#') => {
+            Some(format!("#{capitals}:{}", split_word(next).0))
+        }
+        // They say nothing to WINS, but as a comment they hide the keywords behind them.
+        "PRE" | "NOFNR" if next.starts_with('#') => Some(format!("#{capitals}")),
+        _ => None,
+    }
+}
+
+/// Whether one letter at most is wrong, missing or too many.
+fn is_near(one: &str, other: &str) -> bool {
+    let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+    let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);
+    let ends = one.iter().rev().zip(other.iter().rev()).take_while(|(a, b)| a == b).count();
+    one.len() - ends <= 1 && other.len() - ends <= 1
+}

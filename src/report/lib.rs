@@ -1,0 +1,49 @@
+//! What people read of a finished run: summary, charts, page and tables.
+//!
+//! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`]: the same result gives the same bytes
+//! (the wall time of a run, which is handed in, appears in the summary only). Only `output` touches files,
+//! and it leaves either a whole file or none.
+
+mod canvas;
+mod chart;
+mod command;
+mod draw;
+mod folder;
+mod format;
+mod html;
+mod impact;
+mod inquest;
+mod json;
+mod output;
+mod page;
+mod panels;
+mod parquet;
+// Captures of simulated packets.
+pub mod pcapng;
+mod perfetto;
+mod share;
+mod state;
+mod strips;
+mod summary;
+mod sweep;
+mod ticks;
+mod timeline;
+
+pub use chart::{Chart, charts};
+pub use command::{
+    about_failure, path_word, search_command, share_command, shell_line, sweep_command,
+};
+pub use folder::Folder;
+pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
+pub use json::{json, json_pretty};
+pub use output::{OutputError, PendingFile, remove, render_all, write_all};
+pub use page::page;
+pub use perfetto::PerfettoWriter;
+pub use share::{BlockClaim, BlockList, MergeTurn, SeedBlock, Share, ShareError};
+pub use state::{state_json, state_text};
+pub use summary::{Extras, Style, text};
+pub use sweep::{
+    ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, sweep_files,
+    sweep_json, sweep_text, take_rows,
+};
+pub use timeline::timeline;

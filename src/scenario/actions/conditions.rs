@@ -1,0 +1,250 @@
+//! What must hold of hosts whatever protocols run: measures, events, registries, services.
+
+use crate::document::{Item, Table};
+use crate::grammar::Kind::*;
+use crate::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
+use crate::metrics::catalogue;
+use crate::parameters::EnumKind;
+use crate::{
+    Build, Choose, Condition, Edits, Figure, HostTarget, How, JUDGED_NODES, View, Word, amounts,
+    data_of, odd_one, table_word, value_name, word,
+};
+use winstorm_registry::{KeyPath, Value as Data};
+use winstorm_sim::{Host, ProgramState, What};
+
+/// Of hosts and of the whole run.
+pub static CONDITIONS: &[Word<Condition>] = &[
+    table_word(
+        key("measure", Table(&MEASURE), "A measure at the end of the run."),
+        "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
+        |build, table| {
+            let measured = build.measure(table)?;
+            let says = amounts::measure(&measured.name, measured.figure, &measured.limit);
+            Some(Condition::new(says, Vec::new(), How::Measure(measured)))
+        },
+    ),
+    table_word(
+        key("event_logged", Table(&EVENT), "A host has logged an event."),
+        "What an administrator finds in the Event Viewer afterwards.",
+        |build, table| {
+            let id = u32::try_from(table.count("id")?).ok()?;
+            event_is_logged(build, id, table.get("id")?);
+            let all = || build.plan.host_refs().collect();
+            let hosts = match table.get("hosts") {
+                Some(node) => build.host_set(node),
+                None => all(),
+            };
+            let on = build.words().hosts(&hosts);
+            let here =
+                build.plugins.iter().filter(|of| of.setup.is_none_or(|it| it.is_in(&build.plan)));
+            let here = catalogue::sorted_events(here.flat_map(|plugin| (plugin.watching.events)()));
+            let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id, &here));
+            Some(Condition::new(says, hosts.clone(), How::Event(hosts, id)))
+        },
+    ),
+    word(
+        key(
+            "rules_hold",
+            Either(&[Switch, List(&Text)]),
+            "No rule is broken: of all, or of these.",
+        ),
+        "Servers and clients keep their word whatever breaks around them; docs/rules.md has the rules.",
+        super::rules::rules_hold,
+    ),
+];
+
+/// Of registries and services.
+pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
+    table_word(
+        key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
+        "What regedit would show on those machines.",
+        registry_value,
+    ),
+    table_word(
+        key("service_runs", Table(&SERVICE_RUNS), "A service runs on hosts."),
+        "What the list of services shows as \"Started\".",
+        |build, table| {
+            let hosts = table.get("on").and_then(|n| build.step_hosts(n))?;
+            let service = table.get("service")?;
+            let program = service.text()?.to_string();
+            build.have_program(&hosts.hosts, &program, service.span);
+            let says = format!("{program} runs on {}", build.words().target(&hosts));
+            let wanted = program.clone();
+            let concerns = |what: &What| {
+                matches!(what, What::Program { .. } | What::Up | What::Down(_))
+                    || what.moves_roles()
+            };
+            let holds = move |host: &Host| runs(host, &wanted);
+            Some(of_hosts(says, hosts, concerns, holds, move |host, name| {
+                match runs(host, &program) {
+                    true => format!("{program} runs on {name}"),
+                    false => format!("{program} does not run on {name}"),
+                }
+            }))
+        },
+    ),
+];
+
+static MEASURE: Spec = spec(
+    "a measure",
+    &[
+        must("name", Text, "Its dotted name: replication.lag."),
+        key("figure", Figure::KIND, "Default max."),
+        key("at_least", Limit, "Not below."),
+        key("at_most", Limit, "Not above."),
+    ],
+);
+static EVENT: Spec = spec(
+    "a logged event",
+    &[
+        must("id", Number(1, 65_535), "Its number: 4319."),
+        key("hosts", Hosts, "On one of these. Default: any host."),
+    ],
+);
+static REGISTRY_VALUE: Spec = spec(
+    "a registry value",
+    &[
+        must("on", Hosts, JUDGED_NODES),
+        REGISTRY_KEY,
+        key("value", Text, "The value's name. Default: the key itself."),
+        data("data", "What it is. Default: anything."),
+        key("absent", Switch, "Whether it is not there. Default false."),
+    ],
+);
+static SERVICE_RUNS: Spec = spec(
+    "a running service",
+    &[must("on", Hosts, JUDGED_NODES), must("service", Text, "The service or program.")],
+);
+
+/// Complains of a number that stands for nothing any machine here writes: whatever is expected of it is
+/// empty.
+fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
+    let all = build.plugins.catalogue().events();
+    if all.iter().any(|known| u32::from(known.id) == id) {
+        return;
+    }
+    let above = all.partition_point(|known| u32::from(known.id) < id);
+    let near = &all[above.saturating_sub(1)..(above + 1).min(all.len())];
+    let near: Vec<String> = near.iter().map(|known| known.id.to_string()).collect();
+    let message = format!("no machine here ever logs event {id}");
+    build.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
+}
+
+/// What a value of the registry must be.
+#[derive(Clone)]
+enum WantedData {
+    Absent,
+    Present,
+    Equals(Data),
+}
+
+fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+    let hosts = table.get("on").and_then(|n| build.step_hosts(n));
+    // Nothing can be said of the values of a host that has no registry.
+    let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
+    let bare = all.find(|host| !build.plan.has_registry(**host));
+    if let (Some(bare), Some(on)) = (bare, table.get("on")) {
+        let name = &build.plan.hosts[bare.index()].name;
+        let message = format!("`{name}` has no registry");
+        build.out.refuse(on.span, message, "give the host a `registry` or a `service`");
+    }
+    let path = table.get("key").and_then(|n| build.registry_key(n));
+    let value = table.text("value").map(str::to_string);
+    let absent = table.is_on("absent");
+    let wanted = match table.get("data") {
+        Some(node) if absent => {
+            let message = "what is not there has no data";
+            build.out.refuse(node.span, message, "leave out `data` or `absent`");
+            WantedData::Absent
+        }
+        Some(node) => WantedData::Equals(build.registry_data(node)?),
+        None if absent => WantedData::Absent,
+        None => WantedData::Present,
+    };
+    // Data belong to a value; without a name, to the key's default value.
+    let value = match &wanted {
+        WantedData::Equals(_) => Some(value.unwrap_or_default()),
+        _ => value,
+    };
+    let (hosts, path) = (hosts?, path?);
+    let what = value.as_ref().map_or(path.to_string(), |v| format!("{} of {path}", value_name(v)));
+    let on = build.words().target(&hosts);
+    let says = match &wanted {
+        WantedData::Absent => format!("{what} is not there on {on}"),
+        WantedData::Present => format!("{what} is there on {on}"),
+        WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
+    };
+    let moves = hosts.choose != Choose::All;
+    let concerns = move |what: &What| {
+        let told = matches!(what, What::Up | What::Down(_) | What::Registry);
+        told || moves && what.moves_roles()
+    };
+    let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
+    let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
+    let (key, name) = (path.clone(), value.clone());
+    let found = move |host: &Host, name: &str| in_registry(host, name, &path, value.as_deref());
+    Some(of_hosts(says, hosts, concerns, has, found).echoes(move |step| {
+        step.facts.of::<Edits>().any(|Edits(written, set)| {
+            let here = same.choose == written.choose
+                && same.hosts.iter().all(|host| written.hosts.contains(host));
+            let is_it =
+                |(k, v): &(KeyPath, String)| *k == key && name.as_ref().is_none_or(|n| n == v);
+            here && set.as_ref().is_some_and(is_it)
+        })
+    }))
+}
+
+fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &WantedData) -> bool {
+    let Some(system) = host.system().filter(|_| host.is_up()) else { return false };
+    let registry = system.registry();
+    match (name, wanted) {
+        (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
+        (Some(name), WantedData::Absent) => registry.get(key, name).is_none(),
+        (Some(name), WantedData::Present) => registry.get(key, name).is_some(),
+        (Some(name), WantedData::Equals(data)) => registry.get(key, name) == Some(data),
+    }
+}
+
+fn in_registry(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {
+    let Some(registry) = host.system().map(|system| system.registry()) else {
+        return format!("{name} has no registry");
+    };
+    match (registry.exists(key), value.and_then(|value| registry.get(key, value))) {
+        (false, _) => format!("{name} has no such key"),
+        (true, Some(data)) => format!("on {name} it is {}", data_of(data)),
+        (true, None) if value.is_some() => format!("{name} has no such value"),
+        (true, None) => format!("{name} has the key"),
+    }
+}
+
+/// Whether a service or program runs on a host.
+fn runs(host: &Host, program: &str) -> bool {
+    let mut programs = host.system().into_iter().flat_map(|system| system.programs());
+    host.is_up()
+        && programs.any(|(name, state)| {
+            name.eq_ignore_ascii_case(program) && state == ProgramState::Running
+        })
+}
+
+/// Something that must be so of whoever is meant at a moment; `found` gets one that is up, and its name.
+fn of_hosts(
+    says: String,
+    hosts: HostTarget,
+    concerns: impl Fn(&What) -> bool + Send + Sync + 'static,
+    holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
+    found: impl Fn(&Host, &str) -> String + Send + Sync + 'static,
+) -> Condition {
+    let (same, fits) = (hosts.clone(), holds.clone());
+    let now = move |view: &View<'_>| same.each_now(view.world, &holds);
+    Condition::level(
+        says,
+        hosts.hosts.clone(),
+        concerns,
+        now,
+        move |View { plan, world, .. }| {
+            let odd = odd_one(&hosts.now(&hosts.hosts, world), |host| fits(world.host(host.id())))?;
+            let (host, name) = (world.host(odd.id()), plan.name_of(odd));
+            Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
+        },
+    )
+}

@@ -1,0 +1,103 @@
+//! Steps on machines: they are switched on, shut down, and moved.
+
+use crate::document::Table;
+use crate::grammar::Kind::*;
+use crate::grammar::{Spec, key, must, spec};
+use crate::{Boots, Build, HostRef, Moves, Step, Word, away, table_word, values, word};
+use std::net::Ipv4Addr;
+use winstorm_sim::{Life, World};
+
+/// Those most used come first.
+pub static STEPS: &[Word<Step>] = &[
+    table_word(
+        key("roam", Table(&ROAM), "Moves hosts to another subnet."),
+        "Somebody carries a laptop to another building, or a desk moves: the machine gets an address there, and \
+         whoever remembers the old one does not find it.",
+        roam,
+    ),
+    word(
+        key("shut_down", Hosts, "Shuts hosts down cleanly."),
+        "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given up.",
+        |build, entry| {
+            let hosts = build.host_set(&entry.node);
+            let says = format!("{} shut down cleanly", build.words().hosts(&hosts));
+            let why_not = |host, world: &World| away(host, world).filter(|_| !is_on(host, world));
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| {
+                stage.world.shut_down(host.id(), stage.sched);
+            });
+            Some(step.takes_away(move |w| hosts.iter().all(|host| !w.host(host.id()).is_up())))
+        },
+    ),
+    word(
+        key("boot", Hosts, "Switches hosts on."),
+        "Somebody presses the button. A machine that hangs is switched off first.",
+        |build, entry| {
+            let hosts = build.host_set(&entry.node);
+            let says = format!("{} switched on", build.words().hosts(&hosts));
+            let why_not = |host, world: &World| is_on(host, world).then_some("is on already");
+            let step = Step::at_each(&hosts, says, why_not, |host, stage| stage.boot(host));
+            Some(step.tells(Boots(hosts)))
+        },
+    ),
+];
+
+static ROAM: Spec = spec(
+    "a move",
+    &[
+        must("host", Hosts, "Which hosts."),
+        must("to", Ref("subnet"), "Where to."),
+        key("address", Address, "The address there, of one host. Default: the next free."),
+    ],
+);
+
+fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+    let hosts = build.host_set(table.get("host")?);
+    let to_node = table.get("to")?;
+    let to = build.subnet(to_node)?;
+    let mut addresses = Vec::new();
+    let given = table.get("address");
+    if let Some(node) = given {
+        let address = node.text().and_then(|t| values::address(t).ok())?;
+        if hosts.len() > 1 {
+            build.mistake(node.span, "one address is not enough for several hosts");
+        }
+        if hosts.iter().any(|host| build.plan.hosts[host.index()].address.is_unspecified()) {
+            build.mistake(node.span, "the host finds its address there by itself");
+        }
+        if let Some(host) = hosts.first() {
+            let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
+            build.take_address(to, address, &owner, node.span);
+        }
+        addresses.push(address);
+    }
+    for host in hosts.iter().filter(|_| given.is_none()) {
+        if build.plan.hosts[host.index()].address.is_unspecified() {
+            // It finds its own there.
+            addresses.push(Ipv4Addr::UNSPECIFIED);
+            continue;
+        }
+        let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
+        let Some(address) = build.needs_address(to, &owner, to_node.span) else { break };
+        addresses.push(address);
+    }
+    let subnet = &build.plan.subnets[to.index()].name;
+    let there = match addresses.as_slice() {
+        [one] if !one.is_unspecified() => format!("{one} on {subnet}"),
+        _ => subnet.clone(),
+    };
+    let says = format!("{} moves to {there}", build.words().hosts(&hosts));
+    let step = Step::new(says, move |stage| {
+        for (host, &address) in hosts.iter().zip(&addresses) {
+            // An address that somebody took meanwhile leaves the host where it is.
+            if stage.world.roam(host.id(), to, address, stage.sched).is_err() {
+                let name = stage.plan.name_of(*host);
+                stage.remark(format!("{name} stays where it is: {address} is taken"));
+            }
+        }
+    });
+    Some(step.tells(Moves))
+}
+
+fn is_on(host: HostRef, world: &World) -> bool {
+    matches!(world.host(host.id()).life(), Life::On | Life::Booting)
+}

@@ -1,0 +1,54 @@
+//! A filter: some ports, or broadcasts, do not pass from one side to the other, and everything else does.
+
+use super::partition::Side;
+use super::*;
+use crate::document::Table;
+use crate::parameters::Setting;
+use crate::table_word;
+use winstorm_sim::net::PacketFilter;
+
+pub(super) const BLOCK: Word<Fault> = table_word(
+    key("block", Table(&FILTER), "Packets to some ports, or broadcasts, do not arrive."),
+    "A firewall closes a port, or a machine with a wrong subnet mask does not take its neighbours' broadcasts \
+     for its own. `ping` works, so nobody suspects the network.",
+    block,
+);
+
+static FILTER: Spec = spec(
+    "a packet filter",
+    &[
+        must("to", Hosts, "Who does not get them: subnets or hosts."),
+        key("from", Hosts, "Whose packets: subnets or hosts. Default: everybody's."),
+        key("ports", List(&Number(1, 65_535)), "Destination ports, of UDP and TCP. Default: all."),
+        key("only_broadcasts", Switch, "Whether what is sent to one host passes. Default false."),
+    ],
+);
+
+fn block(build: &mut Build<'_>, table: &Table) -> Option<Fault> {
+    let to = Side::read(build, table.get("to")?);
+    let from = table.get("from").map(|node| Side::read(build, node));
+    let ports =
+        Vec::from_iter(table.items("ports").iter().filter_map(u32::read).map(|port| port as u16));
+    let only_broadcasts = table.is_on("only_broadcasts");
+    if ports.is_empty() && !only_broadcasts {
+        let hint = "add `ports` or `only_broadcasts`; a `partition` stops everything";
+        build.out.refuse(table.start(), "nothing says what is blocked", hint);
+    }
+    let words = build.words();
+    let mut says = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
+    says.extend(from.as_ref().map(|from| format!(" of {}", from.says(&words))));
+    if !ports.is_empty() {
+        says +=
+            &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
+    }
+    let filter = PacketFilter {
+        from: from.as_ref().map(Side::members),
+        to: to.members(),
+        ports,
+        only_broadcasts,
+    };
+    Some(Fault::new(format!("{says} do not reach {}", to.says(&words)), move |hit, stage| {
+        hit.rule("", RuleEffect::Block(filter.clone()), stage);
+        Undo::NOTHING
+    }))
+}

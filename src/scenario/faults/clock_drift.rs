@@ -1,0 +1,27 @@
+//! A clock that runs fast or slow.
+
+use super::*;
+use crate::table_word;
+
+pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
+    key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),
+    "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
+    |build, table| {
+        let hosts = build.target(table.get("hosts")?);
+        // Parts per billion.
+        let (low, high) = table.parse("by", values::drift_range)?;
+        if low != high {
+            build.mistake(table.span("by"), "a fault's drift is one value, not a range");
+        }
+        let who = build.words().target(hosts.as_ref()?);
+        let says = format!("the clock of {who} gains {}", amounts::ppm(low));
+        Some(Fault::at_each(hosts?, says, move |host, begins, stage| {
+            stage.world.clock_drift(host.id(), if begins { low } else { -low }, stage.sched);
+        }))
+    },
+);
+
+static DRIFT: Spec = spec(
+    "a clock drift",
+    &[must("hosts", Hosts, "Whose clocks."), must("by", Drift, "How much they gain: +200ppm.")],
+);

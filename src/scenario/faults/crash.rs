@@ -1,0 +1,12 @@
+//! A crash: the system stops without a word.
+
+use super::outage::outage;
+use super::*;
+use winstorm_sim::Death;
+
+pub(super) const CRASH: Word<Fault> = word(
+    key("crash", Hosts, "The system stops; the disk keeps what it was given."),
+    "A server shows a blue screen, or hangs until somebody presses reset. Nobody is told: its names stay \
+     registered until others find out.",
+    |build, entry| outage(build, entry, Death::Crash, "crashes"),
+);

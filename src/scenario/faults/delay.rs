@@ -1,0 +1,23 @@
+//! Delays: datagrams take longer.
+
+use super::packets::impaired;
+use super::*;
+use crate::table_word;
+use winstorm_sim::net::Impairment;
+
+pub(super) const DELAY: Word<Fault> = table_word(
+    key("delay", Table(&WINDOW), "Datagrams take longer."),
+    "The direct line is down and traffic goes the long way round, or a backup fills the line: everything arrives, \
+     but late.",
+    |build, table| {
+        let by = table.parse("by", values::range);
+        let fate = |by| format!("take {} longer", amounts::drawn(by));
+        let how = by.map(|by| (Impairment::Delay(by.low, by.high), "datagrams".into(), fate(by)));
+        impaired(build, table, how)
+    },
+);
+
+static WINDOW: Spec = spec(
+    "a delay window",
+    &[must("on", Hosts, "Links, subnets or hosts."), must("by", Range, "By how much.")],
+);

@@ -1,0 +1,14 @@
+//! Duplicates: datagrams arrive twice.
+
+use super::loss::WINDOW;
+use super::packets::by_odds;
+use super::*;
+use crate::table_word;
+use winstorm_sim::net::Impairment;
+
+pub(super) const DUPLICATE: Word<Fault> = table_word(
+    key("duplicate", Table(&WINDOW), "Datagrams arrive twice."),
+    "Two switches are joined by two cables, or a radio bridge sends again what had arrived: whoever is asked \
+     answers twice.",
+    |build, table| by_odds(build, table, Impairment::Duplicate, "arrive twice"),
+);

@@ -1,0 +1,18 @@
+//! Losses: datagrams are lost, on top of what the network loses anyway.
+
+use super::packets::by_odds;
+use super::*;
+use crate::table_word;
+use winstorm_sim::net::Impairment;
+
+pub(super) const LOSS: Word<Fault> = table_word(
+    key("loss", Table(&WINDOW), "Datagrams are lost."),
+    "A bad cable, a line that is full or a weak radio link: some packets never arrive, and whoever waits for them \
+     has to ask again.",
+    |build, table| by_odds(build, table, Impairment::Loss, "are lost"),
+);
+
+pub(super) static WINDOW: Spec = spec(
+    "a loss window",
+    &[must("on", Hosts, "Links, subnets or hosts."), must("odds", Odds, "How often.")],
+);

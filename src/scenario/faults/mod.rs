@@ -1,0 +1,61 @@
+//! What can break whatever protocols run: hosts, their clocks and disks, lines and routers. A file for each
+//! fault holds its key, how it is read and said, how it begins, and what its end undoes.
+
+mod block;
+mod clock_drift;
+mod clock_jump;
+mod crash;
+mod delay;
+mod duplicate;
+mod full_disk;
+mod link_down;
+mod loss;
+mod outage;
+mod packets;
+mod partition;
+mod pause;
+mod power_cut;
+mod reboot;
+mod router_down;
+mod service_crash;
+mod slow_disk;
+mod wipe;
+
+use crate::document::{Entry, Item};
+use crate::grammar::Kind::*;
+use crate::grammar::{Kind, Spec, key, must, spec};
+use crate::{
+    Build, Fault, HostRef, HostTarget, NODES, Undo, Word, Words, amounts, off_already, values, word,
+};
+use winstorm_sim::net::{Carrier, RuleEffect};
+
+/// Those most used come first.
+pub static FAULTS: &[Word<Fault>] = &[
+    crash::CRASH,
+    power_cut::POWER_CUT,
+    pause::PAUSE,
+    reboot::REBOOT,
+    wipe::WIPE,
+    link_down::LINK_DOWN,
+    router_down::ROUTER_DOWN,
+    partition::PARTITION,
+    loss::LOSS,
+    delay::DELAY,
+    duplicate::DUPLICATE,
+    clock_jump::CLOCK_JUMP,
+    clock_drift::CLOCK_DRIFT,
+    slow_disk::SLOW_DISK,
+    full_disk::FULL_DISK,
+    service_crash::SERVICE_CRASH,
+    block::BLOCK,
+];
+
+/// Why nothing comes of a fault of disks on which nobody writes.
+fn idle_disks(hosts: &HostTarget, build: &Build<'_>) -> Option<(String, &'static str)> {
+    let is_idle =
+        |host| !build.plan.has_registry(host) && !build.plan.hosts[host.index()].has_server;
+    hosts.hosts.iter().copied().all(is_idle).then(|| {
+        let message = "this fault does nothing: these hosts write nothing to a disk".to_string();
+        (message, "name a server, or a host with a `registry` or a `service`")
+    })
+}

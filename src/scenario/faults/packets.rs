@@ -1,0 +1,64 @@
+//! What losses, delays and duplicates have in common: packets fare worse on some links, on some subnets, or
+//! on their way to and from some hosts.
+
+use super::*;
+use crate::diagnose::{Mistake, nearest};
+use crate::document::Table;
+use winstorm_base::{ActorId, Odds};
+use winstorm_sim::net::{Impairment, RuleScope};
+
+/// Datagrams fare worse on whatever the key `on` of a table names: `how`, and what is said of which of them.
+pub(super) fn impaired(
+    build: &mut Build<'_>,
+    table: &Table,
+    how: Option<(Impairment, String, String)>,
+) -> Option<Fault> {
+    let (scopes, on) = scopes(build, table.get("on")?)?;
+    let (how, what, fate) = how?;
+    Some(Fault::new(format!("{what} on {on} {fate}"), move |hit, stage| {
+        scopes.iter().for_each(|&scope| hit.rule("", RuleEffect::Impair { scope, how }, stage));
+        Undo::NOTHING
+    }))
+}
+
+/// The same for a share of them.
+pub(super) fn by_odds(
+    build: &mut Build<'_>,
+    table: &Table,
+    how: fn(Odds) -> Impairment,
+    fate: &str,
+) -> Option<Fault> {
+    let some = |odds| (how(odds), format!("{} of datagrams", amounts::odds(odds)), fate.into());
+    impaired(build, table, table.parse("odds", values::odds).map(some))
+}
+
+/// Links, subnets or hosts, all of one sort; and the same in words.
+fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
+    let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
+    let link = |n: &&str| build.plan.links.iter().any(|l| l.name == **n);
+    if !names.is_empty() && names.iter().all(link) {
+        let (links, says) = build.hit_links(node);
+        return Some((links.into_iter().map(RuleScope::Link).collect(), says));
+    }
+    let subnets: Vec<_> = names.iter().filter_map(|n| build.subnet_named(n)).collect();
+    if !names.is_empty() && subnets.len() == names.len() {
+        let says = Vec::from_iter(subnets.iter().map(|s| build.words().subnet(*s))).join(" and ");
+        return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), says));
+    }
+    if let Some(text) = names.iter().find(|n| link(n) || build.subnet_named(n).is_some()) {
+        let message = format!("`{text}` and the others are not of one sort");
+        build.out.refuse(node.span, message, "write one fault each");
+        return None;
+    }
+    // A word that is nothing at all: hosts, links and subnets are all worth suggesting.
+    if let Some(text) = names.iter().find(|name| !build.means_hosts(name)) {
+        let things = build.things.keys().map(String::as_str);
+        let mistake = Mistake::new(node.span, format!("unknown link, subnet or host `{text}`"));
+        build.out.add(mistake.suggest(nearest(text, things)));
+        return None;
+    }
+    let hosts = build.host_set(node);
+    let says = format!("their way to and from {}", build.words().hosts(&hosts));
+    (!hosts.is_empty())
+        .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), says))
+}

@@ -1,0 +1,11 @@
+//! A power cut: writes that are under way suffer as the disk says.
+
+use super::outage::outage;
+use super::*;
+use winstorm_sim::Death;
+
+pub(super) const POWER_CUT: Word<Fault> = word(
+    key("power_cut", Hosts, "Power goes; unflushed writes are lost, kept or torn."),
+    "The power fails, or somebody pulls the plug. What the disk had not finished writing is gone, whole or torn.",
+    |build, entry| outage(build, entry, Death::PowerCut, "loses power"),
+);

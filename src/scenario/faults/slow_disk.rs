@@ -1,0 +1,35 @@
+//! A slow disk: its operations take so many times as long. Of several such faults the slowest counts.
+
+use super::*;
+use crate::table_word;
+
+const SLOW: &str = "slow disk";
+
+pub(super) const SLOW_DISK: Word<Fault> = table_word(
+    key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
+    "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many times as long, \
+     and so does every answer that waits for it.",
+    |build, table| {
+        let hosts = build.target(table.get("hosts")?);
+        let factor = u32::try_from(table.count("factor")?).ok()?;
+        let hosts = hosts?;
+        let says =
+            format!("the disk of {} takes {factor} times as long", build.words().target(&hosts));
+        let fault = Fault::at_each(hosts.clone(), says, move |host, begins, stage| {
+            stage.hold(host, SLOW, factor, begins);
+            if let Some(server) = stage.world.host(host.id()).hardware() {
+                server.disk().set_slow(stage.held(host, SLOW).next_back().unwrap_or(1));
+            }
+        });
+        build.idle_if(move |build| idle_disks(&hosts, build));
+        Some(fault)
+    },
+);
+
+static SLOWER: Spec = spec(
+    "a slow disk",
+    &[
+        must("hosts", Hosts, "Whose disks."),
+        must("factor", Number(2, 100_000), "How many times as long."),
+    ],
+);

@@ -1,0 +1,11 @@
+//! A wipe: as a power cut, but the disk is empty afterwards.
+
+use super::outage::outage;
+use super::*;
+use winstorm_sim::Death;
+
+pub(super) const WIPE: Word<Fault> = word(
+    key("wipe", Hosts, "A power cut that leaves an empty disk."),
+    "A machine is replaced, or installed anew: the same name and address, and nothing on its disk.",
+    |build, entry| outage(build, entry, Death::Wipe, "loses power and its disk"),
+);

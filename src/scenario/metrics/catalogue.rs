@@ -1,0 +1,175 @@
+//! Every measure there is: the lists of the modules that record them, and those of the protocols.
+
+use super::definition::{Definition, slug};
+use super::{Caption, Heading, Rank};
+use std::sync::Arc;
+use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
+
+/// The metrics, chart captions and event log entries that a program knows. Cloning is cheap.
+///
+/// The default catalogue holds only those of the simulator itself.
+#[derive(Clone, PartialEq)]
+pub struct Catalogue {
+    metrics: Arc<[&'static Definition]>,
+    ranks: Arc<[(&'static str, Rank)]>,
+    captions: Arc<[Caption]>,
+    events: Arc<[LogEntry]>,
+    invariants: Arc<[InvariantGroup]>,
+}
+
+/// Invariants that are checked in every run and reported together in sweeps.
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub struct InvariantGroup {
+    /// The name of the group in sweep reports.
+    pub title: &'static str,
+    /// The short names of the invariants.
+    pub names: &'static [&'static str],
+    /// The metric that counts their violations.
+    pub breaches: &'static Definition,
+}
+
+impl Catalogue {
+    /// Creates a catalogue of the simulator's own entries followed by the given ones.
+    pub(crate) fn new(
+        metrics: impl IntoIterator<Item = &'static (Heading, &'static [&'static Definition])>,
+        ranks: impl IntoIterator<Item = &'static (&'static str, Rank)>,
+        captions: impl IntoIterator<Item = &'static Caption>,
+        events: impl IntoIterator<Item = LogEntry>,
+        invariants: impl IntoIterator<Item = InvariantGroup>,
+    ) -> Catalogue {
+        let mut lists = Vec::from_iter(LISTS.iter().chain(metrics));
+        lists.sort_by_key(|(heading, _)| *heading);
+        let others = &[("resolve-time", "Time a look-up takes", "from question to answer")];
+        Catalogue {
+            metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
+            ranks: RANKS.iter().chain(ranks).copied().collect(),
+            captions: FIRST_CHARTS.iter().chain(others).chain(captions).copied().collect(),
+            events: sorted_events(events).into(),
+            invariants: invariants.into_iter().collect(),
+        }
+    }
+
+    /// Iterates over all metric definitions in the order in which they are shown.
+    pub fn metrics(&self) -> impl Iterator<Item = &'static Definition> {
+        self.metrics.iter().copied()
+    }
+
+    /// Returns the rank of the metric `name` in comparisons of settings.
+    pub fn rank(&self, name: &str) -> Rank {
+        let found = self.ranks.iter().find(|(start, _)| name.starts_with(start));
+        found.map_or(Rank::Middle, |(_, rank)| *rank)
+    }
+
+    /// Returns the invariants that are checked without being requested by the scenario.
+    pub fn invariants(&self) -> &[InvariantGroup] {
+        &self.invariants
+    }
+
+    /// Returns the captions of all known charts.
+    pub fn captions(&self) -> &[Caption] {
+        &self.captions
+    }
+
+    /// Returns every entry that can be written to an event log, sorted by event ID.
+    pub fn events(&self) -> &[LogEntry] {
+        &self.events
+    }
+
+    /// What a name means; `None` if nothing is recorded under it. Where a name fits several patterns the one that
+    /// says most of it wins.
+    pub fn find(&self, name: &str) -> Option<&'static Definition> {
+        let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
+        let said = |definition: &&Definition| {
+            let words = || definition.name.split('.');
+            (
+                words().filter(|word| name.split('.').any(|own| own == *word)).count(),
+                words().count(),
+            )
+        };
+        fits.max_by_key(said)
+    }
+
+    /// The measures that may be printed like this: with spaces, and what the scenario names in front.
+    pub fn printed(&self, text: &str) -> impl Iterator<Item = &'static Definition> {
+        let text = slug(text);
+        self.metrics().filter(move |definition| match definition.placeholders().next() {
+            None => slug(definition.name) == text,
+            Some(_) => {
+                let last = slug(definition.name.rsplit('.').next().unwrap_or_default());
+                text.strip_suffix(&last).is_some_and(|rest| rest.len() > 1 && rest.ends_with('-'))
+            }
+        })
+    }
+}
+
+impl Default for Catalogue {
+    fn default() -> Catalogue {
+        Catalogue::new([], [], [], [], [])
+    }
+}
+
+impl std::fmt::Debug for Catalogue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "catalogue of {} metrics", self.metrics.len())
+    }
+}
+
+/// Returns the given event log entries and those of the simulator itself, sorted by event ID.
+pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<LogEntry> {
+    let mut all = Vec::from_iter(entries.into_iter().chain([LOST_DELAYED_WRITE]));
+    all.sort_by_key(|entry| entry.id);
+    all
+}
+
+/// Those that belong to no protocol.
+static LISTS: [(Heading, &[&Definition]); 6] = [
+    (Heading::Names, super::impact::MEASURES),
+    (Heading::Names, super::lookups::MEASURES),
+    (Heading::Names, super::losses::MEASURES),
+    (Heading::Names, super::convergence::MEASURES),
+    (Heading::Faults, super::faults::MEASURES),
+    (Heading::Network, super::network::MEASURES),
+];
+
+/// The ranks of those that belong to no protocol, by the beginning of their names.
+static RANKS: [(&str, Rank); 10] = [
+    ("impact.", Rank::First(5)),
+    ("loss.", Rank::First(10)),
+    ("fault.", Rank::First(20)),
+    ("lookup.", Rank::First(40)),
+    ("name.", Rank::First(50)),
+    ("replication.", Rank::First(60)),
+    ("databases.", Rank::First(70)),
+    ("swarm.", Rank::Detail(15)),
+    ("events.", Rank::Detail(20)),
+    ("net.", Rank::Detail(40)),
+];
+
+/// The charts that come before all others, in their order.
+pub static FIRST_CHARTS: [Caption; 3] = [
+    ("resolution", "Look-ups over time", "of look-ups"),
+    ("names-known", "Name records known", "records in the database"),
+    ("replication-lag", "Replication lag", "from a change to its replica"),
+];
+
+/// An event with what it says, if it is among these: `event 4224 (the database failed)`.
+pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
+    let all = among.iter().filter(|entry| u32::from(entry.id) == id);
+    match all.map(|entry| entry.words).collect::<Vec<_>>().join(", or ") {
+        words if words.is_empty() => format!("event {id}"),
+        words => format!("event {id} ({words})"),
+    }
+}
+
+/// The unit of a line that says whether something is so (1) or not (0). Charts give each such line a lane of
+/// its own, with a bar while it is so.
+pub const YES_OR_NO: &str = "yes or no";
+
+/// How the name of such a line ends that says when none of the others is so. Its bars are grey.
+pub const NOBODY: &str = "nobody";
+
+/// Whether figures in this unit can be added up and averaged, so that the middle of several runs says
+/// something.
+pub fn is_quantity(unit: &str) -> bool {
+    unit != YES_OR_NO
+}

@@ -1,0 +1,167 @@
+//! Distributions with fixed memory, exact to three digits.
+
+use super::result::{Dispersion, Histogram};
+use hdrhistogram::Histogram as Hdr;
+use winstorm_base::{SimDuration, SimTime};
+
+/// How many quantiles stand for a distribution in a chart.
+const CHART_QUANTILES: u64 = 400;
+/// In seconds.
+const MICROSECOND: f64 = 1e-6;
+/// Into how many equal bins the way from a power of two microseconds to the next is divided. A power of two
+/// itself, so that no edge cuts through what [`Hdr`] counts as one value.
+const BINS_A_DOUBLING: u16 = 16;
+/// No duration lies in a bin beyond this one.
+pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
+
+/// A distribution of durations, kept in microseconds and shown in seconds.
+#[derive(Clone, Debug)]
+pub struct Distribution {
+    values: Hdr<u32>,
+    /// The smallest and the largest as they were, without the grain of the others.
+    ends: (u64, u64),
+    /// The sum of the values, and that of their squares.
+    sums: (u128, u128),
+}
+
+impl Default for Distribution {
+    fn default() -> Distribution {
+        let values = Hdr::new(3).expect("three significant digits are allowed");
+        Distribution { values, ends: (u64::MAX, 0), sums: (0, 0) }
+    }
+}
+
+impl FromIterator<SimDuration> for Distribution {
+    fn from_iter<I: IntoIterator<Item = SimDuration>>(all: I) -> Distribution {
+        let mut distribution = Distribution::default();
+        all.into_iter().for_each(|d| distribution.record_duration(d));
+        distribution
+    }
+}
+
+impl Distribution {
+    /// Adds a duration.
+    pub fn record_duration(&mut self, d: SimDuration) {
+        let value = d.0 / 1000;
+        self.ends = (self.ends.0.min(value), self.ends.1.max(value));
+        let wide = u128::from(value);
+        self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
+        let grown = self.values.record(value);
+        debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
+    }
+
+    /// Adds the time since something began, if it has.
+    pub fn record_since(&mut self, began: Option<SimTime>, now: SimTime) {
+        began.into_iter().for_each(|began| self.record_duration(now.since(began)));
+    }
+
+    /// Only of one that has values.
+    fn seconds(&self, value: u64) -> f64 {
+        value.clamp(self.ends.0, self.ends.1) as f64 * MICROSECOND
+    }
+
+    /// How many values there are; the smallest, the median, p90, p99 and the largest. `None` without any.
+    pub(super) fn in_short(&self) -> Option<(u64, [f64; 5])> {
+        let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
+        (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
+    }
+
+    /// Only of one that has values.
+    pub(super) fn dispersion(&self) -> Dispersion {
+        let (n, (sum, squares)) = (u128::from(self.values.len()), self.sums);
+        // Around the whole part of the mean, in integers: floats would lose a small spread of large values.
+        let (whole, rest) = (sum / n, sum % n);
+        let around = squares.saturating_sub(whole.saturating_mul(sum + rest));
+        let fraction = rest as f64 / n as f64;
+        let variance = around as f64 / n as f64 - fraction * fraction;
+        let count = |bin| (bin, self.values.count_between(start_of(bin), start_of(bin + 1) - 1));
+        let bins = (bin_of(self.ends.0)..=bin_of(self.ends.1)).map(count);
+        let mut bins: Vec<_> = bins.filter(|(_, count)| *count > 0).collect();
+        bins.shrink_to_fit(); // a sweep keeps those of all its runs
+        let mean = (whole as f64 + fraction) * MICROSECOND;
+        Dispersion { mean, deviation: variance.max(0.0).sqrt() * MICROSECOND, bins }
+    }
+
+    /// As a line of a chart: all values if they are few, quantiles if many. `None` without any.
+    pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
+        let (count, mut values, mut passed) = (self.values.len(), Vec::new(), 0);
+        for recorded in self.values.iter_recorded() {
+            passed += u64::from(recorded.count_at_value());
+            // The value below which so many of all parts lie.
+            let parts = passed * count.min(CHART_QUANTILES) / count;
+            values.resize(parts as usize, self.seconds(recorded.value_iterated_to()));
+        }
+        let (chart, line, unit) = (chart.into(), line.into(), "s".into());
+        (count > 0).then_some(Histogram { chart, line, unit, count, values })
+    }
+}
+
+/// Where a bin up to [`BIN_MAX`] begins and where the next one does, in seconds. They are the same for every
+/// distribution, so the counts of different runs can be added.
+pub fn edges(bin: u16) -> (f64, f64) {
+    (start_of(bin) as f64 * MICROSECOND, start_of(bin + 1) as f64 * MICROSECOND)
+}
+
+const fn bin_of(microseconds: u64) -> u16 {
+    let doublings = ((microseconds / BINS_A_DOUBLING as u64) | 1).ilog2();
+    doublings as u16 * BINS_A_DOUBLING + (microseconds >> doublings) as u16
+}
+
+fn start_of(bin: u16) -> u64 {
+    let doublings = (bin / BINS_A_DOUBLING).saturating_sub(1);
+    u64::from(bin - doublings * BINS_A_DOUBLING) << doublings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quantiles_are_exact_to_three_digits() {
+        let mut d = Distribution::default();
+        let time = &crate::metrics::lookups::TIME;
+        assert_eq!(time.of(&[], &d), None);
+        (1..=1000).for_each(|ms| d.record_duration(SimDuration::from_millis(ms)));
+        let m = time.of(&[], &d).unwrap();
+        assert_eq!((m.n, m.unit.as_str()), (1000, "s"));
+        assert!((m.p50 - 0.5).abs() < 0.001 && (m.p99 - 0.99).abs() < 0.001, "{m:?}");
+        assert!(m.max == 1.0 && m.min == 0.001 && m.p99 <= m.max, "the ends are exact: {m:?}");
+        d.record_duration(SimDuration::from_days(400));
+        let drawn = d.histogram("", "").unwrap().values;
+        assert!(
+            time.of(&[], &d).unwrap().max > 34_000_000.0,
+            "values far above the others count too"
+        );
+        assert_eq!(drawn.len(), 400);
+        assert!(drawn.is_sorted());
+    }
+
+    fn of(microseconds: &[u64]) -> Dispersion {
+        Distribution::from_iter(microseconds.iter().map(|us| SimDuration(us * 1000))).dispersion()
+    }
+
+    #[test]
+    fn mean_and_deviation_are_those_of_the_values_however_large() {
+        for base in [0, 400 * 86_400_000_000] {
+            let it = of(&[2, 4, 4, 4, 5, 5, 7, 9].map(|us| base + us));
+            assert_eq!((it.mean, it.deviation), ((base + 5) as f64 * 1e-6, 2e-6));
+        }
+        let two = of(&[1, 2]);
+        assert_eq!((two.mean, two.deviation), (1.5 * 1e-6, 0.5 * 1e-6));
+    }
+
+    #[test]
+    fn every_value_is_counted_in_the_bin_between_whose_edges_it_lies() {
+        let at_edges = (1..=BIN_MAX).flat_map(|bin| [start_of(bin) - 1, start_of(bin)]);
+        let values: Vec<u64> = at_edges.chain([u64::MAX / 1000]).collect();
+        let bins = of(&values).bins;
+        assert_eq!(bins.iter().map(|(_, count)| count).sum::<u64>(), values.len() as u64);
+        for (bin, count) in bins {
+            let (low, high) = (start_of(bin), start_of(bin + 1));
+            assert_eq!(values.iter().filter(|v| (low..high).contains(v)).count() as u64, count);
+            assert!(high - low <= (low / 16).max(1), "{low} to {high}");
+        }
+        let (low, high) = edges(of(&[1_000_000]).bins[0].0);
+        assert!((low - 0.983_04).abs() < 1e-9 && (high - 1.015_808).abs() < 1e-9, "{low} {high}");
+    }
+}

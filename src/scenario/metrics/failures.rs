@@ -1,0 +1,150 @@
+//! Failures of a sweep, grouped: runs that failed the same expectation and saw the same, figures aside, have
+//! found one thing.
+
+use super::sweep::{PROGRAM, Sweep};
+use std::collections::BTreeMap;
+use winstorm_base::figures::seconds_per;
+
+/// The longest text that tells failures apart, in characters.
+const WHAT_MAX: usize = 160;
+
+/// What tells failures apart: what was seen, without its figures.
+pub fn what_failed(detail: &str) -> String {
+    let mut words: Vec<String> = Vec::new();
+    for word in without_digits(detail).split(' ') {
+        let core = word.trim_end_matches([',', ';', ':', '.', ')']);
+        let (core, end) = word.split_at(core.len());
+        // `3 min 20 s` and `45 s` are figures both.
+        let is_time = core == "#" || seconds_per(core.trim_start_matches('#')).is_some();
+        match words.last_mut().filter(|last| *last == "#") {
+            Some(figure) if is_time => figure.push_str(end),
+            // One look-up is the same finding as two look-ups.
+            Some(_) if core.len() > 3 => words.push(format!("{}{end}", core.trim_end_matches('s'))),
+            _ if is_time && core.starts_with('#') => words.push(format!("#{end}")),
+            _ => words.push(word.to_string()),
+        }
+    }
+    words.join(" ").chars().take(WHAT_MAX).collect()
+}
+
+fn without_digits(detail: &str) -> String {
+    let mut out = String::new();
+    let mut number = false;
+    for c in detail.chars().filter(|c| !c.is_control()).take(4 * WHAT_MAX) {
+        let digit = c.is_ascii_digit() || number && (c == '.' || c == ':' || c == ',');
+        match (digit, number) {
+            (true, false) => out.push('#'),
+            (true, true) => {}
+            (false, _) => out.push(c),
+        }
+        number = digit;
+    }
+    out
+}
+
+/// A failure that many runs may share.
+#[derive(Clone, PartialEq, Debug)]
+pub struct FailureGroup {
+    /// Index of the combination.
+    pub combination: u32,
+    /// The expectation's name, or [`PROGRAM`].
+    pub expectation: String,
+    /// What was seen, without figures.
+    pub what: String,
+    /// What was seen first, with them.
+    pub detail: String,
+    /// In how many runs.
+    pub count: u64,
+    /// Of how many.
+    pub runs: u64,
+    /// In which first.
+    pub first_seed: u64,
+}
+
+impl FailureGroup {
+    /// In which part of the runs, in per cent.
+    pub fn share(&self) -> f64 {
+        self.count as f64 * 100.0 / self.runs as f64
+    }
+}
+
+impl Sweep {
+    /// The name of an expectation, or of the program's own.
+    pub fn expectation_name(&self, id: Option<u32>) -> &str {
+        id.map_or(PROGRAM, |id| self.expectations[id as usize].as_str())
+    }
+
+    /// Failures by fingerprint (combination, expectation and what was seen), the most frequent first
+    /// within a combination.
+    pub fn failure_groups(&self) -> Vec<FailureGroup> {
+        let mut groups = Vec::new();
+        for combination in 0..self.combinations.len() {
+            let rows = self.rows_of(combination);
+            let mut hits: BTreeMap<(Option<u32>, String), Vec<usize>> = BTreeMap::new();
+            for (place, row) in rows.iter().enumerate() {
+                for (expectation, detail) in &row.failures {
+                    let places = hits.entry((*expectation, what_failed(detail))).or_default();
+                    if places.last() != Some(&place) {
+                        places.push(place);
+                    }
+                }
+            }
+            let first = groups.len();
+            for ((expectation, what), places) in hits {
+                let row = &rows[places[0]];
+                let same =
+                    |(e, d): &&(Option<u32>, String)| *e == expectation && what_failed(d) == what;
+                let detail = row.failures.iter().find(same).map_or("", |(_, d)| d.as_str());
+                groups.push(FailureGroup {
+                    combination: combination as u32,
+                    expectation: self.expectation_name(expectation).to_string(),
+                    detail: detail.to_string(),
+                    what,
+                    count: places.len() as u64,
+                    runs: rows.len() as u64,
+                    first_seed: row.seed,
+                });
+            }
+            groups[first..].sort_by_key(|g| std::cmp::Reverse(g.count)); // stable: else in file order
+        }
+        groups
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::sweep::Finished;
+    use super::super::sweep::tests::{empty, result};
+    use super::*;
+    use crate::metrics::Verdict;
+
+    #[test]
+    fn one_finding_is_told_alike_whatever_its_figures() {
+        for (one, other) in [
+            ("lookup.count: 1 look-up, wanted 3", "lookup.count: 2,000 look-ups, wanted 3"),
+            ("away for 3min 20s at most", "away for 45s at most"),
+            ("recovered after 1 h 2 min, wanted 4 s", "recovered after 750 ms, wanted 4 s"),
+        ] {
+            assert_eq!(what_failed(one), what_failed(other));
+        }
+        assert_ne!(what_failed("1 change lost"), what_failed("1 answer lost"));
+        assert_eq!(what_failed("2 of 10 (20.00 %), 3 s is late"), "# of # (# %), # is late");
+    }
+
+    #[test]
+    fn failures_are_told_apart_by_what_was_seen_and_not_by_its_figures() {
+        let mut sweep = empty();
+        for seed in 1..=10 {
+            sweep.add(0, seed, result(seed, [3, 4, 9].contains(&seed), "x"));
+        }
+        sweep.add(1, 1, Finished::Panicked("index 7 of 3".into()));
+        sweep.finish();
+        let groups = sweep.failure_groups();
+        assert_eq!(groups.len(), 2, "{groups:?}");
+        assert_eq!((groups[0].count, groups[0].runs, groups[0].first_seed), (3, 10, 3));
+        assert_eq!(groups[0].share(), 30.0);
+        assert_eq!(groups[0].what, "# of # at #");
+        assert_eq!(groups[1].expectation, PROGRAM);
+        assert!(sweep.panicked() && sweep.verdict() == Verdict::Fail);
+    }
+}

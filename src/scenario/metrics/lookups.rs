@@ -1,0 +1,340 @@
+//! Look-ups as clients see them: right, stale, failed; how long; and for how long names stayed unresolved.
+
+use super::definition::measures;
+use super::distribution::Distribution;
+use super::result::{Histogram, Measure, Series};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use winstorm_base::{SimDuration, SimTime};
+
+measures! {
+    SUCCESS = latest "lookup.success", "%", More, LookUps,
+        "Right answers, late ones included, among all look-ups that could have succeeded.";
+    PROMPT = latest "lookup.prompt", "%", More, LookUps,
+        "Right answers within a second among all look-ups that could have succeeded.";
+    COUNT = "lookup.count", "look-ups", Neither, LookUps,
+        "Look-ups that ended, however they came out.";
+    FAILED = "lookup.failed", "look-ups", Less, LookUps,
+        "Look-ups without an answer, or refused, of names that a live host holds or somebody has to provide.";
+    STALE = "lookup.stale", "look-ups", Less, LookUps,
+        "Look-ups answered with an address that the holder had before, or that a holder now down has.";
+    WRONG = "lookup.wrong", "look-ups", Less, LookUps,
+        "Look-ups answered with an address that no holder ever had.";
+    GHOST = "lookup.ghost", "look-ups", Less, LookUps,
+        "Of the stale ones those whose holder is down: nobody could have succeeded, and `lookup.success` leaves them out.";
+    SLOW = "lookup.slow", "look-ups", Less, LookUps,
+        "Right answers that took more than a second.";
+    STILL_UNRESOLVED = latest "name.still_unresolved", "pairs", Less, LookUps,
+        "Clients and names that had failed together last when the run ended.";
+    TIME = each "lookup.time", "s", Less, LookUps,
+        "From the question to the answer or the failure.";
+    UNRESOLVED_TIME = each "name.unresolved_time", "s", Less, LookUps,
+        "For how long a client could not resolve a name: from the beginning of a look-up that failed, was \
+         answered falsely or took over a second to the end of the client's next one with a right answer, \
+         however much later it asked. If it never asked again: to its next right answer of any name, unless \
+         the name had failed again after such a one, or to the end of the run.";
+}
+
+/// How a look-up came out, held against what was true at that moment.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[repr(u8)]
+pub enum LookupResult {
+    /// The address at which the name's holder really is; of a group, at which a live member is.
+    Right,
+    /// An address the name's holder once had.
+    Stale,
+    /// An address the name's holder never had.
+    Wrong,
+    /// No answer, or "no such name", although the holder is up, or although somebody has to provide what is
+    /// asked for: a domain its controllers.
+    Failed,
+    /// An address for a name whose holder is down.
+    Ghost,
+    /// No address for a name whose holder is down: true, and no use to anybody.
+    RightlyAbsent,
+}
+
+/// How a look-up can come out that could have succeeded.
+pub const JUDGED: [LookupResult; 4] =
+    [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
+
+/// Number of kinds of answers.
+pub const ANSWERS: usize = 6;
+
+/// One finished look-up.
+#[derive(Copy, Clone, Debug)]
+pub struct Lookup {
+    /// Who asked.
+    pub client: u32,
+    /// The asker's site, an index into the names given at the start.
+    pub site: u32,
+    /// Which name it wanted, as a number.
+    pub target: u32,
+    /// When it began.
+    pub started: SimTime,
+    /// When it ended.
+    pub ended: SimTime,
+    /// How it came out.
+    pub answer: LookupResult,
+}
+
+/// Counts of one window of time at one site.
+#[derive(Copy, Clone, Default, Debug)]
+struct Window {
+    answers: [u32; ANSWERS],
+    slow: u32,
+}
+
+/// A time in which a client could not resolve a name.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Outage {
+    /// The beginning of the first look-up that told so.
+    pub since: SimTime,
+    /// The end of the one that told otherwise, or of the run. Where the name's holder or the client was down
+    /// before that, the end of the last look-up that failed.
+    pub until: SimTime,
+    /// Whether it was over before the run was.
+    pub is_over: bool,
+}
+
+/// A client that cannot resolve a name, as far as it knows.
+#[derive(Copy, Clone, Debug)]
+struct Unresolved {
+    since: SimTime,
+    /// The end of the last look-up that failed.
+    last: SimTime,
+    /// The client's first right answer of another name after it.
+    another: Option<SimTime>,
+    /// Whether it failed again after such an answer: those say nothing about this name.
+    alone: bool,
+}
+
+/// Collects look-ups.
+#[derive(Clone, Default, Debug)]
+pub struct Lookups {
+    window: SimDuration,
+    slow_after: SimDuration,
+    sites: Vec<String>,
+    /// By window, then site.
+    windows: Vec<Window>,
+    totals: [u64; ANSWERS],
+    slow: u64,
+    time: Distribution,
+    /// (client, target) pairs that cannot resolve at the moment.
+    unresolved: BTreeMap<(u32, u32), Unresolved>,
+    outages: Distribution,
+}
+
+impl Lookups {
+    /// Counts in windows of this length; a right answer later than `slow_after` is called slow.
+    pub fn new(sites: Vec<String>, window: SimDuration, slow_after: SimDuration) -> Lookups {
+        Lookups { window, slow_after, sites, ..Lookups::default() }
+    }
+
+    /// Takes a finished look-up; returns the time for which the client could not resolve the name, if this
+    /// answer ended one.
+    pub fn record(&mut self, lookup: &Lookup) -> Option<Outage> {
+        let took = lookup.ended.since(lookup.started);
+        let slow = lookup.answer == LookupResult::Right && took > self.slow_after;
+        let slot = (lookup.ended.0 / self.window.0) as usize * self.sites.len();
+        if self.windows.len() <= slot {
+            self.windows.resize(slot + self.sites.len(), Window::default());
+        }
+        let window = &mut self.windows[slot + lookup.site as usize];
+        window.answers[lookup.answer as usize] += 1;
+        window.slow += u32::from(slow);
+        self.totals[lookup.answer as usize] += 1;
+        self.slow += u64::from(slow);
+        self.time.record_duration(took);
+        let pair = (lookup.client, lookup.target);
+        let (since, until) = match lookup.answer {
+            LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
+                let (since, last) = (lookup.started, lookup.ended);
+                let new = Unresolved { since, last, another: None, alone: false };
+                let open = self.unresolved.entry(pair).or_insert(new);
+                open.alone |= open.another.take().is_some();
+                open.last = last;
+                return None;
+            }
+            LookupResult::Right => {
+                let own = self.unresolved.remove(&pair);
+                let others = (lookup.client, 0)..=(lookup.client, u32::MAX);
+                for (_, open) in self.unresolved.range_mut(others) {
+                    open.another.get_or_insert(lookup.ended);
+                }
+                match own {
+                    Some(open) => (open.since, lookup.ended),
+                    None if slow => (lookup.started, lookup.ended),
+                    None => return None,
+                }
+            }
+            // Nobody can resolve it now, but before its holder went down somebody could have.
+            LookupResult::Ghost | LookupResult::RightlyAbsent => {
+                let open = self.unresolved.remove(&pair)?;
+                (open.since, open.last)
+            }
+        };
+        self.outages.record_duration(until.since(since));
+        Some(Outage { since, until, is_over: true })
+    }
+
+    /// The run is over: who cannot resolve a name now could not up to now, if it is on. One that has not
+    /// asked again, but resolved another name since, is taken to have recovered then. Returns these times.
+    pub fn end(&mut self, end: SimTime, is_on: impl Fn(u32) -> bool) -> Vec<Outage> {
+        let open = self.unresolved.iter().map(|(&(client, _), open)| {
+            let another = open.another.filter(|_| !open.alone);
+            let until = another.unwrap_or(if is_on(client) { end } else { open.last });
+            Outage { since: open.since, until, is_over: another.is_some() }
+        });
+        let open: Vec<Outage> = open.collect();
+        for Outage { since, until, .. } in &open {
+            self.outages.record_duration(until.since(*since));
+        }
+        open
+    }
+
+    /// How many look-ups came out so.
+    pub fn total(&self, answer: LookupResult) -> u64 {
+        self.totals[answer as usize]
+    }
+
+    /// How many there were.
+    pub fn count(&self) -> u64 {
+        self.totals.iter().sum()
+    }
+
+    /// Right answers, slow ones included, among all that were judged and could have succeeded.
+    pub fn success(&self) -> (u64, u64) {
+        (self.total(LookupResult::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
+    }
+
+    /// The measures of a scenario in which somebody looks names up.
+    pub fn measures(&self, out: &mut Vec<Measure>) {
+        let (right, judged) = self.success();
+        if judged > 0 {
+            out.push(SUCCESS.count(&[], percent(right, judged)));
+            out.push(PROMPT.count(&[], percent(right - self.slow, judged)));
+        }
+        let all = self.count();
+        out.push(COUNT.count(&[], all as f64));
+        // Of no look-up at all none has failed, but that says nothing.
+        if all > 0 {
+            let total = |answer| self.total(answer) as f64;
+            out.push(FAILED.count(&[], total(LookupResult::Failed)));
+            out.push(STALE.count(&[], total(LookupResult::Stale) + total(LookupResult::Ghost)));
+            out.push(WRONG.count(&[], total(LookupResult::Wrong)));
+            out.push(GHOST.count(&[], total(LookupResult::Ghost)));
+            out.push(SLOW.count(&[], self.slow as f64));
+            out.push(STILL_UNRESOLVED.count(&[], self.unresolved.len() as f64));
+        }
+        out.extend(TIME.of(&[], &self.time));
+        out.extend(UNRESOLVED_TIME.of(&[], &self.outages));
+    }
+
+    /// Success over time by site, and the distributions.
+    pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
+        let sites = self.sites.iter().enumerate();
+        series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
+        series.extend(self.line("all sites, prompt", 0..self.sites.len(), false));
+        histograms.extend(self.time.histogram("resolve-time", "all look-ups"));
+        histograms.extend(self.outages.histogram("unresolved-time", "client and name"));
+    }
+
+    fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
+        let mut points = Vec::new();
+        for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
+            let (mut right, mut judged) = (0u64, 0u64);
+            for w in &row[sites.clone()] {
+                let late = if slow_is_good { 0 } else { w.slow };
+                right += u64::from(w.answers[LookupResult::Right as usize] - late);
+                judged += JUDGED.iter().map(|&a| u64::from(w.answers[a as usize])).sum::<u64>();
+            }
+            if judged > 0 {
+                let end = (index as u64 + 1) * self.window.0;
+                points.push((SimTime(end).as_secs_f64(), percent(right, judged)));
+            }
+        }
+        let (chart, line, unit) = ("resolution".into(), name.into(), "%".into());
+        (!points.is_empty()).then_some(Series { chart, line, unit, steps: false, points })
+    }
+}
+
+fn percent(part: u64, whole: u64) -> f64 {
+    part as f64 * 100.0 / whole as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(secs: u64) -> SimTime {
+        SimTime::ZERO + SimDuration::from_secs(secs)
+    }
+
+    fn lookups() -> Lookups {
+        Lookups::new(
+            vec!["north".into(), "south".into()],
+            SimDuration::from_mins(5),
+            SimDuration::from_secs(1),
+        )
+    }
+
+    fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {
+        Lookup { client: 1, site: 1, target: 7, started: at(from), ended: at(to), answer }
+    }
+
+    #[test]
+    fn an_outage_lasts_from_the_first_failure_to_the_first_right_answer() {
+        let mut l = lookups();
+        assert_eq!(l.record(&lookup(0, 1, LookupResult::Right)), None);
+        assert_eq!(l.record(&lookup(10, 21, LookupResult::Failed)), None);
+        assert_eq!(l.record(&lookup(70, 71, LookupResult::Stale)), None);
+        assert_eq!(l.unresolved.len(), 1);
+        let ended = l.record(&lookup(300, 300, LookupResult::Right));
+        assert_eq!(ended, Some(Outage { since: at(10), until: at(300), is_over: true }));
+        assert_eq!(l.success(), (2, 4));
+    }
+
+    #[test]
+    fn an_outage_that_nobody_sees_the_end_of_counts_too() {
+        let longest =
+            |l: &Lookups| UNRESOLVED_TIME.of(&[], &l.outages).map_or(0.0, |m| m.max.round());
+        let mut l = lookups();
+        l.record(&lookup(10, 21, LookupResult::Failed));
+        l.record(&lookup(70, 80, LookupResult::Failed));
+        let mut off = l.clone();
+        let open = Outage { since: at(10), until: at(500), is_over: false };
+        assert_eq!(l.end(at(500), |_| true), [open]);
+        assert_eq!((longest(&l), l.unresolved.len()), (490.0, 1));
+        off.end(at(500), |_| false);
+        assert_eq!(longest(&off), 70.0, "a client that is off misses nothing");
+        let mut elsewhere = lookups();
+        let other = |from, to| Lookup { target: 8, ..lookup(from, to, LookupResult::Right) };
+        elsewhere.record(&lookup(10, 21, LookupResult::Failed));
+        elsewhere.record(&other(40, 40));
+        let mut alone = elsewhere.clone();
+        let back = Outage { since: at(10), until: at(40), is_over: true };
+        assert_eq!(elsewhere.end(at(500), |_| true), [back]);
+        alone.record(&lookup(50, 60, LookupResult::Failed));
+        alone.record(&other(70, 70));
+        assert_eq!(alone.end(at(500), |_| true), [open], "other names say nothing about this one");
+        let mut gone = lookups();
+        gone.record(&lookup(10, 80, LookupResult::Failed));
+        let over = gone.record(&lookup(300, 301, LookupResult::RightlyAbsent));
+        assert_eq!(over, Some(Outage { since: at(10), until: at(80), is_over: true }));
+    }
+
+    #[test]
+    fn a_slow_right_answer_is_an_outage_of_its_own_length() {
+        let mut l = lookups();
+        let ended = l.record(&lookup(100, 105, LookupResult::Right));
+        assert_eq!(ended, Some(Outage { since: at(100), until: at(105), is_over: true }));
+        let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
+        l.measures(&mut m);
+        l.charts(&mut s, &mut h);
+        assert_eq!(m.iter().find(|m| m.name == "lookup.prompt").unwrap().max, 0.0);
+        assert_eq!(m.iter().find(|m| m.name == "lookup.success").unwrap().max, 100.0);
+        assert_eq!(s[0].line, "south");
+        assert_eq!(s[0].points, [(300.0, 100.0)]);
+    }
+}

@@ -1,0 +1,566 @@
+//! What a sweep leaves behind: a row for every run, small enough that ten thousand of them fit in memory.
+//!
+//! A row keeps verdicts, figures and what failed; of what changes over time it keeps a few [`Sampled`]
+//! values, and that only for the first [`LINES_SEEDS_MAX`] seeds. Rows stand in the order of combination and
+//! seed, whoever ran them: shards of a sweep, merged, are the whole sweep.
+
+use super::catalogue::Catalogue;
+use super::definition::Definition;
+use super::impact::Impact;
+use super::result::{Dispersion, FaultSpan, Measure, RunResult, Verdict};
+use super::sampled::Sampled;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use winstorm_base::SimDuration;
+
+/// Of so many seeds of a sweep the lines over time are kept: enough for a steady median.
+pub const LINES_SEEDS_MAX: u64 = 100;
+/// The version of this program, which is in every result: another one may simulate otherwise.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// What an assertion of the program that failed counts as.
+pub const PROGRAM: &str = "the program keeps its own invariants";
+
+/// Many runs of a scenario.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Sweep {
+    /// The definitions by which reports name and rank the metrics of this sweep.
+    pub catalogue: Catalogue,
+    /// The scenario's title.
+    pub title: String,
+    /// The seeds, both ends included.
+    pub seeds: RangeInclusive<u64>,
+    /// Which part of how many this is, if it is a part.
+    pub shard: Option<(u32, u32)>,
+    /// What the command that made it said besides: `--set` and `--vary` with their values.
+    pub options: Vec<String>,
+    /// What varies.
+    pub axes: Vec<String>,
+    /// What was tried, in order.
+    pub combinations: Vec<Combination>,
+    /// Every expectation of any combination, in the order of the file.
+    pub expectations: Vec<String>,
+    /// Name and unit of everything measured, by name once [`Sweep::finish`] was called.
+    pub measures: Vec<(String, String)>,
+    /// The runs.
+    pub rows: Vec<Row>,
+    /// Of a comparison of different sweeps, which have no seeds in common that would say it: how many runs
+    /// all of them have. The first axis tells them apart then.
+    pub compared: Option<u64>,
+    ids: BTreeMap<String, u32>,
+}
+
+/// One of the settings that are compared.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Combination {
+    /// The scenario file as it was named; the same file may have other names elsewhere.
+    pub scenario: String,
+    /// A digest of everything that was simulated: of the expanded plan. `None` for a single run.
+    pub plan: Option<u64>,
+    /// The version of the program that ran it.
+    pub version: String,
+    /// The value on each axis.
+    pub values: Vec<String>,
+    /// Everything that is set, as `path=value`.
+    pub overrides: Vec<String>,
+    /// What named alternatives among that set and remove, in words.
+    pub changes: Vec<String>,
+    /// How long a run is.
+    pub duration: SimDuration,
+    /// When which fault was, if it was the same in all runs.
+    pub faults: Faults,
+}
+
+/// The faults of many runs.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Faults {
+    /// No run yet.
+    Unknown,
+    /// The same in each.
+    Same(Vec<FaultSpan>),
+    /// Not the same.
+    Different,
+}
+
+/// One run.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Row {
+    /// Index of its combination.
+    pub combination: u32,
+    /// Its seed.
+    pub seed: u64,
+    /// How it came out.
+    pub verdict: Verdict,
+    /// The digest over every event.
+    pub digest: u64,
+    /// How many events.
+    pub events: u64,
+    /// Verdicts by expectation.
+    pub judged: Vec<(u32, Verdict)>,
+    /// What failed: the expectation, `None` for the program itself, and what was seen.
+    pub failures: Vec<(Option<u32>, String)>,
+    /// What could not be judged, and why.
+    pub open: Vec<(u32, String)>,
+    /// Figures by measure.
+    pub figures: Vec<(u32, Figures)>,
+    /// Values over time, of the first seeds only.
+    pub lines: Vec<Sampled>,
+    /// What has come of a change, if the scenario asks.
+    pub impact: Option<Impact>,
+}
+
+impl Row {
+    /// Whether the program failed in it, so that nothing else is known of it.
+    pub fn panicked(&self) -> bool {
+        self.failures.iter().any(|(expectation, _)| expectation.is_none())
+    }
+}
+
+/// A measure of one run.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Figures {
+    /// How many values.
+    pub n: u64,
+    /// Smallest value.
+    pub min: f64,
+    /// Median.
+    pub p50: f64,
+    /// 90th percentile.
+    pub p90: f64,
+    /// 99th percentile.
+    pub p99: f64,
+    /// Largest value.
+    pub max: f64,
+    /// What else is known of a distribution; `None` for a plain number.
+    pub dispersion: Option<Box<Dispersion>>,
+}
+
+impl Figures {
+    /// One plain number.
+    pub fn single(value: f64) -> Figures {
+        let [min, p50, p90, p99, max] = [value; 5];
+        Figures { n: 1, min, p50, p90, p99, max, dispersion: None }
+    }
+
+    /// Whether it has one value only.
+    pub fn is_single(&self) -> bool {
+        self.n == 1 && self.min == self.max
+    }
+}
+
+/// What a worker hands over of a run.
+pub enum Finished {
+    /// The run came to its end. The result needs no host digests and histograms.
+    Result(Box<RunResult>, Vec<Sampled>),
+    /// The program found a mistake of its own: the message.
+    Panicked(String),
+}
+
+impl Sweep {
+    /// A sweep without runs.
+    pub fn new(
+        catalogue: Catalogue,
+        title: String,
+        seeds: RangeInclusive<u64>,
+        axes: Vec<String>,
+        combinations: Vec<Combination>,
+        expectations: Vec<String>,
+    ) -> Sweep {
+        Sweep {
+            catalogue,
+            title,
+            seeds,
+            shard: None,
+            options: Vec::new(),
+            axes,
+            combinations,
+            expectations,
+            measures: Vec::new(),
+            rows: Vec::new(),
+            compared: None,
+            ids: BTreeMap::new(),
+        }
+    }
+
+    /// How many runs the whole sweep has, or its part if it is one.
+    pub fn planned(&self) -> u64 {
+        if let Some(all) = self.compared {
+            return all;
+        }
+        let seeds = (self.seeds.end() - self.seeds.start()).saturating_add(1);
+        let all = seeds.saturating_mul(self.combinations.len() as u64);
+        match self.shard {
+            None => all,
+            Some((i, n)) => (all + u64::from(n) - u64::from(i)) / u64::from(n),
+        }
+    }
+
+    /// Takes a finished run.
+    pub fn add(&mut self, combination: usize, seed: u64, finished: Finished) {
+        let mut row = Row {
+            combination: combination as u32,
+            seed,
+            verdict: Verdict::Fail,
+            digest: 0,
+            events: 0,
+            judged: Vec::new(),
+            failures: Vec::new(),
+            open: Vec::new(),
+            figures: Vec::new(),
+            lines: Vec::new(),
+            impact: None,
+        };
+        match finished {
+            Finished::Panicked(message) => row.failures.push((None, message)),
+            Finished::Result(result, lines) => {
+                (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
+                (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
+                self.combinations[combination].faults.add(&result.faults);
+                let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
+                let names = distinct(titles.iter().map(String::as_str));
+                let place = |name: &str| self.expectations.iter().position(|n| n == name);
+                let has =
+                    |of: &Definition| result.measures.iter().any(|m| of.parts(&m.name).is_some());
+                let rules = self.catalogue.invariants().iter().filter(|rules| has(rules.breaches));
+                let rules = Vec::from_iter(
+                    rules.filter_map(|one| Some((place(one.title)? as u32, one.names))),
+                );
+                row.judged.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
+                for (name, e) in names.iter().zip(&result.expectations) {
+                    let rule = e.breach.as_ref().and_then(|breach| breach.rule.as_deref());
+                    let ruling = rules
+                        .iter()
+                        .find(|(_, names)| rule.is_some_and(|rule| names.contains(&rule)));
+                    let (id, detail) = match (place(name), ruling.map(|(id, _)| *id)) {
+                        (Some(id), _) => (id as u32, e.detail.clone()),
+                        (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
+                        (None, None) => continue,
+                    };
+                    match row.judged.iter_mut().find(|(judged, _)| *judged == id) {
+                        Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
+                        None => row.judged.push((id, e.verdict)),
+                    }
+                    match e.verdict {
+                        Verdict::Fail => row.failures.push((Some(id), detail)),
+                        Verdict::NotJudged => row.open.push((id, detail)),
+                        Verdict::Pass => {}
+                    }
+                }
+                row.figures.reserve_exact(result.measures.len());
+                for m in result.measures.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
+                    let Measure { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
+                    let figures = Figures { n, min, p50, p90, p99, max, dispersion };
+                    row.figures.push((self.measure_id(&name, &unit), figures));
+                }
+            }
+        }
+        self.rows.push(row);
+    }
+
+    /// The number of a measure, new if need be.
+    pub fn measure_id(&mut self, name: &str, unit: &str) -> u32 {
+        if let Some(&id) = self.ids.get(name) {
+            return id;
+        }
+        let id = self.measures.len() as u32;
+        self.measures.push((name.to_string(), unit.to_string()));
+        self.ids.insert(name.to_string(), id);
+        id
+    }
+
+    /// What is counted only when it is seen counts 0 in the other runs that looked for it.
+    fn count_what_was_not_seen(&mut self) {
+        for id in 0..self.measures.len() as u32 {
+            let name = self.measures[id as usize].0.clone();
+            let Some(definition) = self.catalogue.find(&name).filter(|d| d.is_counted_when_seen())
+            else {
+                continue;
+            };
+            // Whoever records it records others of the same beginning in every run: `cluster.breaches` beside
+            // `cluster.broken.RULE`; and something, whatever it is, beside `events.ID`.
+            let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
+            let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
+            let beside: Vec<u32> = (0u32..)
+                .zip(&self.measures)
+                .filter(|(_, (other, _))| other.starts_with(stem))
+                .filter(|(_, (other, _))| {
+                    self.catalogue.find(other).is_none_or(|d| !d.is_counted_when_seen())
+                })
+                .map(|(id, _)| id)
+                .collect();
+            for row in &mut self.rows {
+                let has = |id: &u32| row.figures.iter().any(|(own, _)| own == id);
+                if !has(&id) && beside.iter().any(has) {
+                    row.figures.push((id, Figures::single(0.0)));
+                }
+            }
+        }
+    }
+
+    /// How many seeds were run, and whether each setting was run with all of them. Only of a sweep that is
+    /// finished.
+    pub fn seeds_run(&self) -> (u64, bool) {
+        let seeds = |c: usize| self.rows_of(c).iter().map(|row| row.seed);
+        if (1..self.combinations.len()).all(|c| seeds(c).eq(seeds(0))) {
+            return (self.rows_of(0).len() as u64, true);
+        }
+        let all: BTreeSet<u64> = self.rows.iter().map(|row| row.seed).collect();
+        (all.len() as u64, false)
+    }
+
+    /// Brings rows and measures into their order, which does not depend on who ran what when.
+    pub fn finish(&mut self) {
+        self.count_what_was_not_seen();
+        let places: BTreeMap<u32, u32> =
+            self.ids.values().enumerate().map(|(place, &id)| (id, place as u32)).collect();
+        self.measures.sort();
+        for (place, id) in self.ids.values_mut().enumerate() {
+            *id = place as u32;
+        }
+        for row in &mut self.rows {
+            row.figures.iter_mut().for_each(|(id, _)| *id = places[id]);
+            row.figures.sort_by_key(|(id, _)| *id);
+            row.judged.sort_by_key(|(id, _)| *id);
+        }
+        self.rows.sort_by_key(|row| (row.combination, row.seed));
+    }
+
+    /// The rows of a combination.
+    pub fn rows_of(&self, combination: usize) -> &[Row] {
+        let from = self.rows.partition_point(|r| (r.combination as usize) < combination);
+        let until = self.rows.partition_point(|r| r.combination as usize <= combination);
+        &self.rows[from..until]
+    }
+
+    /// The settings that ask for the impact of a change, by name, each with that of all its runs.
+    pub fn impacts(&self) -> Vec<(String, Impact)> {
+        let of = |(c, combination): (usize, &Combination)| {
+            let impact =
+                Impact::of_all(self.rows_of(c).iter().filter_map(|row| row.impact.as_ref()))?;
+            Some((combination.label(&self.axes), impact))
+        };
+        self.combinations.iter().enumerate().filter_map(of).collect()
+    }
+
+    /// Whether it only asks what breaks. Its runs pass whatever does, which would mislead as a verdict.
+    pub fn only_asks(&self) -> bool {
+        self.expectations.is_empty()
+            && self.outcome() == Verdict::Pass
+            && self.rows.iter().any(|row| row.impact.is_some())
+    }
+
+    /// Fail if a run failed; not judged if none did, but one of the expectations was judged in none of its
+    /// runs, or there was no run; else pass. The table says how many runs could not be judged.
+    pub fn verdict(&self) -> Verdict {
+        if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
+            return Verdict::Fail;
+        }
+        match self.rows.is_empty() || !self.never_judged().is_empty() {
+            true => Verdict::NotJudged,
+            false => Verdict::Pass,
+        }
+    }
+
+    /// Expectations that were judged in none of the runs that have them, each with the first reason.
+    pub fn never_judged(&self) -> Vec<(u32, &str)> {
+        let all = 0..self.expectations.len() as u32;
+        let verdicts = |id: u32| {
+            let judged = self.rows.iter().flat_map(|row| &row.judged);
+            judged.filter(move |(own, _)| *own == id).map(|(_, verdict)| *verdict)
+        };
+        let open = all.filter(|&id| {
+            verdicts(id).next().is_some() && verdicts(id).all(|v| v == Verdict::NotJudged)
+        });
+        let why = |id: u32| {
+            let mut reasons = self.rows.iter().flat_map(|row| &row.open);
+            reasons.find(|(own, _)| *own == id).map_or("", |(_, why)| why.as_str())
+        };
+        open.map(|id| (id, why(id))).collect()
+    }
+
+    /// Whether the program failed in a run.
+    pub fn panicked(&self) -> bool {
+        self.rows.iter().any(Row::panicked)
+    }
+
+    /// How many of its runs are not there.
+    pub fn missing(&self) -> u64 {
+        self.planned().saturating_sub(self.rows.len() as u64)
+    }
+
+    /// The verdict, unless what is missing might change it.
+    pub fn outcome(&self) -> Verdict {
+        match self.verdict() {
+            Verdict::Pass if self.missing() > 0 => Verdict::NotJudged,
+            verdict => verdict,
+        }
+    }
+}
+
+impl Combination {
+    /// What it is called: its values, each with the last part of its axis, or what is set in it.
+    pub fn label(&self, axes: &[String]) -> String {
+        if self.values.is_empty() {
+            return match self.overrides.is_empty() {
+                true => "as the file stands".to_string(),
+                false => self.overrides.join(", "),
+            };
+        }
+        let one = |(axis, value): (&String, &String)| {
+            let words = value.starts_with(|c: char| c.is_alphabetic())
+                && value != "true"
+                && value != "false";
+            if words {
+                return value.clone(); // it speaks for itself
+            }
+            let last = axis.rsplit('.').next().unwrap_or(axis).replace('_', " ");
+            format!("{last} {value}")
+        };
+        let present = axes.iter().zip(&self.values).filter(|(_, value)| !value.is_empty());
+        present.map(one).collect::<Vec<_>>().join(", ")
+    }
+}
+
+impl Faults {
+    /// Takes in the faults of one more run.
+    pub fn add(&mut self, spans: &[FaultSpan]) {
+        match self {
+            Faults::Unknown => *self = Faults::Same(spans.to_vec()),
+            Faults::Same(known) => {
+                if !in_common(known, spans) {
+                    *self = Faults::Different;
+                }
+            }
+            Faults::Different => {}
+        }
+    }
+}
+
+/// Whether two runs had the same faults at the same times. What was different about them is taken out of the
+/// first list: whom they hit, and what they did to packets.
+pub fn in_common(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
+    let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
+    for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {
+        if mine.hit != theirs.hit {
+            mine.hit.clear();
+        }
+        mine.packets = None;
+    }
+    same
+}
+
+/// Names told apart: a second one of the same text gets a number.
+pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    names
+        .map(|name| {
+            let count = seen.entry(name).or_default();
+            *count += 1;
+            if *count == 1 { name.to_string() } else { format!("{name} ({count})") }
+        })
+        .collect()
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use crate::metrics::{ExpectationResult, Expected};
+
+    fn combination(value: &str) -> Combination {
+        Combination {
+            scenario: "a.toml".into(),
+            plan: Some(7),
+            version: "1".into(),
+            values: vec![value.into()],
+            overrides: vec![format!("vary.design={value}")],
+            changes: vec!["without host.a".into()],
+            duration: SimDuration::from_secs(240),
+            faults: Faults::Unknown,
+        }
+    }
+
+    pub(in crate::metrics) fn empty() -> Sweep {
+        let combinations = vec![combination("one"), combination("two")];
+        Sweep::new(
+            Default::default(),
+            "t".into(),
+            1..=10,
+            vec!["design".into()],
+            combinations,
+            vec!["it holds".into()],
+        )
+    }
+
+    pub(in crate::metrics) fn result(seed: u64, fails: bool, extra: &str) -> Finished {
+        let verdict = if fails { Verdict::Fail } else { Verdict::Pass };
+        let detail = format!("{seed} of 812 at 09:0{seed}:00.100");
+        let measure = |name: &str, v| Measure {
+            name: name.into(),
+            unit: "s".into(),
+            n: 1,
+            min: v,
+            p50: v,
+            p90: v,
+            p99: v,
+            max: v,
+            dispersion: None,
+        };
+        let (name, kind) = ("it holds".into(), Expected::Always);
+        let expectations = vec![ExpectationResult { name, kind, verdict, detail, breach: None }];
+        let measures = vec![measure("time", seed as f64), measure(extra, 1.0)];
+        let result = RunResult { seed, expectations, measures, ..RunResult::default() };
+        Finished::Result(Box::new(result), Vec::new())
+    }
+
+    #[test]
+    fn a_sweep_is_judged_if_each_expectation_was_in_one_run_at_least() {
+        let run = |verdict| {
+            let detail = String::new();
+            let one = |name: &str, verdict| ExpectationResult {
+                breach: None,
+                name: name.into(),
+                kind: Expected::Always,
+                verdict,
+                detail: detail.clone(),
+            };
+            let expectations = vec![one("it holds", verdict), one("so does that", Verdict::Pass)];
+            let result = RunResult { expectations, ..RunResult::default() };
+            Finished::Result(Box::new(result), Vec::new())
+        };
+        let mut sweep = empty();
+        sweep.expectations.push("so does that".into());
+        assert_eq!(sweep.verdict(), Verdict::NotJudged, "nothing has run");
+        sweep.add(0, 1, run(Verdict::NotJudged));
+        assert_eq!(sweep.verdict(), Verdict::NotJudged, "one of two is not enough");
+        sweep.add(0, 2, run(Verdict::Pass));
+        assert_eq!(sweep.verdict(), Verdict::Pass);
+        sweep.add(0, 3, run(Verdict::Fail));
+        assert_eq!(sweep.verdict(), Verdict::Fail);
+        let mut silent = empty();
+        silent.expectations.clear();
+        silent.add(0, 1, Finished::Result(Box::default(), Vec::new()));
+        assert_eq!(silent.verdict(), Verdict::Pass, "who expects nothing is not disappointed");
+    }
+
+    #[test]
+    fn events_that_a_run_did_not_see_count_0_there() {
+        let mut sweep = empty();
+        sweep.add(0, 1, result(1, false, "events.4319"));
+        sweep.add(0, 2, result(2, false, "cluster.broken.one-owner"));
+        sweep.add(0, 3, result(3, false, "cluster.breaches"));
+        sweep.finish();
+        let figure = |row: usize, name: &str| {
+            let id = sweep.measures.iter().position(|(own, _)| own == name).unwrap() as u32;
+            let row = &sweep.rows[row].figures;
+            row.iter().find(|(own, _)| *own == id).map(|(_, f)| f.max)
+        };
+        let events = [0, 1, 2].map(|row| figure(row, "events.4319"));
+        assert_eq!(events, [Some(1.0), Some(0.0), Some(0.0)]);
+        let broken = [0, 1, 2].map(|row| figure(row, "cluster.broken.one-owner"));
+        assert_eq!(broken, [None, Some(1.0), Some(0.0)], "the first run has no cluster");
+    }
+
+    #[test]
+    fn names_are_told_apart() {
+        assert_eq!(distinct(["a", "b", "a"].into_iter()), ["a", "b", "a (2)"]);
+    }
+}

@@ -1,0 +1,40 @@
+//! The event loop, and the hosts it runs: clock, processor, disk, life and death.
+
+pub mod clock;
+pub mod cpu;
+pub mod disk;
+pub mod kernel;
+pub mod kind;
+pub mod net;
+pub mod queue;
+pub mod shared;
+pub mod trace;
+
+mod desk;
+mod happening;
+mod hardware;
+mod host;
+mod life;
+mod ports;
+mod programs;
+mod service;
+mod sharing;
+mod sockets;
+mod streams;
+mod system;
+mod system_world;
+mod waiting;
+mod world;
+
+pub use desk::{Adapter, Desk};
+pub use happening::{DiskWiped, Happening, Happenings, LogEntry, News, What};
+pub use hardware::{Hardware, HardwareSpec};
+pub use host::{Death, Host, HostId, Life, PARKED_MAX};
+pub use ports::{Addressees, Ear, ReadTopic, Topic};
+pub use service::{Heard, HostNotice, NameIs, Service, ServicePlace};
+pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
+pub use system::{
+    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, StoredRegistry, SystemPart,
+    SystemSpec, same_program,
+};
+pub use world::{HostSpec, World};

@@ -1,0 +1,17 @@
+//! Bytes to values and back, without state.
+//!
+//! Decoding never panics and loses nothing: what decodes encodes to the same bytes. Unknown codes are kept.
+
+mod address;
+mod captured;
+mod code_page;
+pub mod name;
+pub mod name_calls;
+pub mod name_service;
+mod written_name;
+
+pub use address::is_a_host;
+pub use captured::Captured;
+pub use code_page::{CodePage, NoSuchPage};
+pub use name::{NameError, NetbiosName, ScopeId, Suffix, first_level};
+pub use written_name::WrittenName;

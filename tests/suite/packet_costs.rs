@@ -1,0 +1,52 @@
+//! What a packet costs, by counts: it enters the world once a hop, and whom it concerns decodes it once.
+
+use std::sync::Arc;
+use winstorm_explore::{RunOptions, TraceLine, run};
+use winstorm_sim::net::NETWORK_EVENT;
+use winstorm_wire::name_service::DECODED;
+
+/// Events of the network, and packets decoded, while desks claim five names each and then look one up.
+fn counts(desks: u64, nbt: &str) -> [u64; 2] {
+    let text = format!(
+        r#"
+title = "packets are counted"
+duration = "5min"
+subnet = {{ north = "10.1.0.0/24", south = "10.2.0.0/24" }}
+router.gate = {{ on = ["north", "south"] }}
+host.wins = {{ on = "north", wins = true }}
+host.files = {{ on = "south", boot = "1min", nbt = {nbt} }}
+host."desk-{{1..{desks}}}" = {{ on = "south", boot = "1min..2min", nbt = {nbt} }}
+step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
+"#
+    );
+    let plan = winstorm_scenario::load(&winstorm::plugins(), "counts", &text, &[], &|_: &str| {
+        Err("no files".into())
+    });
+    let plan = Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")));
+    let (before, mut events) = (DECODED.get(), 0);
+    let mut count = |line: &TraceLine<'_>| {
+        events += u64::from(line.dispatched.event.payload & NETWORK_EVENT != 0);
+    };
+    let options = RunOptions { tracers: vec![&mut count], ..RunOptions::default() };
+    run("counts", &plan, options).expect("a world");
+    [events, DECODED.get() - before]
+}
+
+/// The same for ten more desks: what the other hosts say is left out.
+fn of_ten_desks(nbt: &str) -> [u64; 2] {
+    let (few, many) = (counts(2, nbt), counts(12, nbt));
+    [many[0] - few[0], many[1] - few[1]]
+}
+
+#[test]
+fn a_packet_enters_the_world_once_a_hop_and_is_decoded_once() {
+    // Six requests and their answers, each over two subnets.
+    let packets = 10 * 6 * 2;
+    assert_eq!(of_ten_desks("{ servers = [\"wins\"] }"), [packets * 2, packets]);
+}
+
+#[test]
+fn a_broadcast_is_one_event_and_only_whom_it_concerns_decodes_it() {
+    // Three claims and a demand for each name concern nobody; the query and its answer one host each.
+    assert_eq!(of_ten_desks("{ node_type = \"B\" }"), [10 * (5 * 4 + 2), 10 * 2]);
+}
